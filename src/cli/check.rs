@@ -290,14 +290,10 @@ impl CheckArgs {
     fn next(&self, line: &Retyped, headline: &Headline) -> Option<Next> {
         match (headline.reason(), &self.files[..]) {
             (Some(why), _) if why.contains("budget") => for_budget(line, self.budget.budget),
-            (None, [file])
-                if file.is_file() && self.condition.is_linearizable() && !self.stream =>
-            {
-                Next::checked(
-                    "This draws the violation",
-                    &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
-                )
-            }
+            (None, [file]) if file.is_file() && self.condition.is_linearizable() => Next::checked(
+                "This draws the violation",
+                &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
+            ),
             _ => None,
         }
     }

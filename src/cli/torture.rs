@@ -235,10 +235,12 @@ impl TortureArgs {
         }
         let tested = tested(tally.inconclusive.first().map_or(0, |it| it.workload_index));
         tested.without_guarantee().or_else(|| {
-            tested.longer(
-                manifest.ops,
-                tested.workload.is_real().then_some(tested.workload.clients.time_limit),
-            )
+            tested
+                .lengthened(
+                    manifest.ops,
+                    tested.workload.is_real().then_some(tested.workload.clients.time_limit),
+                )
+                .after_too_little()
         })
     }
 

@@ -104,7 +104,7 @@ fn a_run_is_replayed_and_checked_as_printed() {
     let (shell, store) = (shell(), format!("--store={FOLDER}"));
     let run = quorate(&shell, "run w.toml --seed 1", &[&store]).ends(1);
     assert!(run.out.contains("\\u{1b}[31m"), "{}", run.out);
-    assert_eq!(paste_all(&shell, &run.out), [0]);
+    assert_eq!(paste_all(&shell, &run.out), [0, 0]);
     assert!(well_formed(&shell.path(FOLDER)) > 3);
     let recorded = quorate(&shell, "run w.toml --seed 1 --record-only", &[&store]);
     assert_eq!(paste_all(&shell, &recorded.out), [1]);

@@ -217,8 +217,9 @@ fn compare_reports_each_zone_separately() {
                 --conditions healthy";
     let called = shell.quorate(&format!("{call} --csv c.csv")).ends(0);
     for (zone, from, to) in [("here", 1.0, 5.0), ("there", 60.0, 65.0)] {
-        let row = called.out.lines().find(|line| line.trim_start().starts_with(zone));
-        let fields: Vec<&str> = row.expect("it has a row").split_whitespace().collect();
+        let row = called.out.lines().find(|line| line.contains(&format!(", {zone} ")));
+        let fields: Vec<&str> =
+            row.expect("it has a row").rsplit(", ").next().unwrap().split_whitespace().collect();
         let median: f64 = fields[1].parse().expect("a time");
         assert!((from..to).contains(&median), "{zone}: {fields:?}");
     }

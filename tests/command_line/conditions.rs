@@ -123,7 +123,7 @@ fn only_the_first_violated_keys_are_explained() {
     assert_eq!(out.matches("not causal on key").count(), 3);
     let rest = out.split("\nAlso violated on:\n").nth(1).expect("there are more");
     assert!(rest.starts_with("  key \"k3\"\n"), "{rest}");
-    assert!(rest.ends_with("  key \"k12\"\n  and 2 keys more\n"), "{rest}");
+    assert!(rest.contains("  key \"k12\"\n  and 2 keys more\n\nresult "), "{rest}");
 }
 
 #[test]

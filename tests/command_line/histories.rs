@@ -130,7 +130,9 @@ fn only_the_first_violations_are_explained() {
     shell.write("many.jsonl", keys.concat());
     let called = shell.quorate("check many.jsonl").ends(1);
     assert_eq!(called.out.matches("A contradiction.").count(), 3, "{}", called.out);
-    assert!(called.out.ends_with("  key 12: stale-read\n  and 7 more keys: 7 stale-read\n"));
+    assert!(
+        called.out.contains("  key 12: stale-read\n  and 7 more keys: 7 stale-read\n\nresult ")
+    );
 }
 
 #[test]

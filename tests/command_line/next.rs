@@ -26,7 +26,10 @@ fn pasted(shell: &Shell, arguments: &str) -> Called {
 /// Each database with its defaults, and with the first value of each of its levels.
 fn clusters() -> Vec<String> {
     let mut all = Vec::new();
-    for system in SYSTEMS {
+    // Every commit tries a sample.
+    for system in
+        SYSTEMS.iter().step_by(if std::env::var_os("QUORATE_SAMPLE").is_some() { 7 } else { 1 })
+    {
         let levels = system.settings.iter().filter(|it| ["read", "write"].contains(&it.option));
         let weak = levels.filter_map(|it| {
             Some(format!(
@@ -63,7 +66,7 @@ fn the_command_after_a_failed_gate_passes() {
             }
         }
     }
-    assert!(met > 2 * SYSTEMS.len(), "{met}");
+    assert!(met > clusters().len(), "{met}");
 }
 
 #[test]
@@ -119,6 +122,23 @@ fn a_remedy_can_be_appended() {
         let [one, other] =
             [appended, plain].map(|it| shell.quorate(&format!("explain {it}")).ends(0).out);
         assert_eq!(one, other);
+    }
+}
+
+#[test]
+fn every_remedy_gives_its_guarantee_when_it_is_appended() {
+    let shell = Shell::new();
+    for cluster in clusters() {
+        let explain =
+            |more: &str| pasted(&shell, &format!("explain {cluster} {more} --json")).json();
+        for remedy in explain("")["remedies"].as_array().into_iter().flatten() {
+            let after = explain(remedy["change"].as_str().unwrap());
+            assert_eq!(
+                after["promise"]["condition"], remedy["condition"],
+                "{cluster} {remedy}: {}",
+                after["error"]
+            );
+        }
     }
 }
 

@@ -18,7 +18,9 @@ fn regenerating_a_report_gives_the_same_file() {
         assert!(svg.starts_with("<svg "), "{plot}: {svg}");
         // Blue stands for operations that succeeded, and orange for unknown outcomes.
         let has_outcomes = !["concurrency", "messages", "bytes"].contains(&plot);
-        assert!(svg.contains("<text ") && svg.contains("#1468ad") == has_outcomes, "{plot}: {svg}");
+        // The quantiles of reads and of writes each have a hue of their own.
+        let has_blue = has_outcomes && plot != "quantiles";
+        assert!(svg.contains("<text ") && svg.contains("#1468ad") == has_blue, "{plot}: {svg}");
         assert!(has_outcomes || !svg.contains("#eda64b"), "{plot}: {svg}");
     }
     let made = fs::read_to_string(&page).expect("there is a report");

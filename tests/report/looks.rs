@@ -70,13 +70,14 @@ fn an_invalid_report_shows_a_counterexample() {
         let named = story.matches(" be process ").count();
         let bars = browser.value("document.querySelectorAll('.picture .bar').length");
         assert_eq!(bars, json!(named), "{story}");
-        // All have succeeded, so they have the colour of ok, and differ in their outlines.
+        // All have succeeded, so they have the colour of ok, apart from the guilty read.
         let different = |property: &str| {
             let all = "[...document.querySelectorAll('.bar rect, .spacetime .operation rect')]";
             browser
                 .value(&format!("new Set({all}.map(it => getComputedStyle(it).{property})).size"))
         };
-        assert_eq!(["fill", "stroke"].map(different), [json!(1), json!(2)]);
+        assert_eq!(["fill", "stroke"].map(different), [json!(2), json!(2)]);
+        assert!(browser.text(".bar.guilty text").contains(": read"));
         // The first view leaves out the pause of 200 ms before the final reads.
         browser.until("document.querySelector('#lanes').dataset.to < 2e8");
         assert!(browser.text("#timeline").contains("The final reads follow a pause of 200 ms."));

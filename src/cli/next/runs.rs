@@ -191,8 +191,8 @@ impl Tested<'_> {
         self.after_violation()
     }
 
-    /// After a test of so many operations, or of this real time, has seen too little.
-    pub(in crate::cli) fn longer(&self, ops: u64, time: Option<Nanos>) -> Option<Next> {
+    /// A test that sees more than one of so many operations, or of this real time.
+    pub(in crate::cli) fn lengthened(&self, ops: u64, time: Option<Nanos>) -> Self {
         let mut line = match time {
             Some(time) => self
                 .line
@@ -204,9 +204,11 @@ impl Tested<'_> {
         if mix.read == 0 || mix.write + mix.cas == 0 {
             line = line.with("read-fraction", "0.5");
         }
-        let longer = Self { line, ..*self };
-        longer
-            .without_guarantee()
-            .or_else(|| Next::checked("A longer run may decide it", &longer.line))
+        Self { line, ..*self }
+    }
+
+    /// For a test that has been lengthened.
+    pub(in crate::cli) fn after_too_little(&self) -> Option<Next> {
+        self.without_guarantee().or_else(|| Next::checked("A longer run may decide it", &self.line))
     }
 }

@@ -67,9 +67,19 @@ impl Ended<'_> {
         let is_simulated = info.world == WorldKind::Sim;
         // A script and a runbook determine their settings and their length.
         if workload.script.is_some() || workload.runbook().is_some() {
-            return Some(self.page());
+            let purpose = "The workload expects an anomaly. This tests its guarantee instead";
+            return if workload.expect.is_found() {
+                Next::checked(purpose, &line.with("expect", "promise"))
+            } else {
+                Some(self.page())
+            };
         }
+        let is_timed = !is_simulated || args.duration.is_some() && workload.clients.pace.is_some();
+        let time = is_timed.then(|| checked.duration.min(workload.clients.time_limit));
+        let ops = if args.duration.is_some() { 0 } else { workload.clients.ops };
+        let longer = Tested { workload, line: line.without(&["time-limit"]) }.lengthened(ops, time);
         let tested = Tested { workload, line };
+        let enough = if guarantee.gaps().is_empty() { &tested } else { &longer };
         let shrink = || {
             Next::new(
                 "This reduces the failure to a few steps",
@@ -79,7 +89,7 @@ impl Ended<'_> {
         let is_bug = headline.text.starts_with("BUG");
         if headline.exit_code() == 1 && (is_bug || !workload.expect.is_found()) {
             let of_settings = (!is_bug && !checked.grounds.has_too_much_downtime)
-                .then(|| tested.after_violation())
+                .then(|| enough.after_violation())
                 .flatten();
             return of_settings
                 .or((is_simulated && !checked.judged.violations.is_empty()).then(shrink))
@@ -97,17 +107,7 @@ impl Ended<'_> {
         if headline.text.contains("budget") {
             return for_budget(&tested.line, args.budget.budget);
         }
-        let is_whole = guarantee.gaps().is_empty();
-        is_whole.then(|| tested.without_guarantee()).flatten().or_else(|| {
-            let is_timed =
-                !is_simulated || args.duration.is_some() && workload.clients.pace.is_some();
-            let (ops, time) = (
-                if args.duration.is_some() { 0 } else { workload.clients.ops },
-                checked.duration.min(workload.clients.time_limit),
-            );
-            Tested { workload, line: tested.line.without(&["time-limit"]) }
-                .longer(ops, is_timed.then_some(time))
-        })
+        enough.without_guarantee().or_else(|| longer.after_too_little())
     }
 
     /// The failure of a user's server has the exit code of a violation. For other nodes, scripts rely on the code of an error.

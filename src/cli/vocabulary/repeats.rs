@@ -3,6 +3,8 @@
 
 use std::path::Path;
 
+use quorate_engine::databases::MODELLED_SYSTEMS;
+
 use super::databases::{is_named, named};
 use super::line::{Line, Word};
 
@@ -25,6 +27,18 @@ pub(super) fn bare_settings(line: &mut Line<'_>) {
             && !Path::new(text).exists()
     };
     if line.takes("set") && (is_named(line) || !line.positionals().all(is_bare)) {
+        // The shell has split `WAIT 2` and `synchronous_standby_names=ANY 1`.
+        line.words.dedup_by(|next, kept| {
+            let (Word::Positional(count), Word::Positional(text)) = (next, kept) else {
+                return false;
+            };
+            let is_name = MODELLED_SYSTEMS.iter().any(|it| it.setting(text).is_some());
+            let is_rest = count.parse::<u16>().is_ok() && (is_name || is_bare(text));
+            if is_rest {
+                *text += &format!("{}{count}", if is_name { '=' } else { ' ' });
+            }
+            is_rest
+        });
         line.replace(|_, word| match word {
             Word::Positional(text) if is_bare(text) => Some(vec![Word::option("set", text)]),
             _ => None,
@@ -51,6 +65,7 @@ pub(super) fn last_values(line: &mut Line<'_>) {
                 system?.is_same_setting(&old_setting, &setting)
             }
             "set" => old_name == name && old_setting.0 == setting.0,
+            "read" | "write" => old_name == "set" && old_setting.0 == name,
             _ => false,
         })
     };

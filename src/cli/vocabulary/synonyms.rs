@@ -33,7 +33,7 @@ pub(super) const OPTIONS: [(&str, &str); 25] = [
     ("concurrency connections", "clients"),
     ("threads parallel parallelism workers", "jobs threads clients"),
     ("operations requests", "ops"),
-    ("seeds iterations trials runs", "runs rounds"),
+    ("seeds iterations trials runs rounds", "runs rounds"),
     ("seed-from", "seed"),
     ("throughput qps", "rate"),
     ("read-consistency read-level read-cl read-quorum", "read"),
@@ -133,6 +133,12 @@ pub(super) fn of_options(line: &mut Line<'_>) {
                     Word::option("seed", first),
                     Word::option("runs", count.to_string()),
                 ]);
+            }
+            "survive" | "tolerate" if value?.parse::<u16>().is_err() => {
+                let flag = format!("lose-{}", value?);
+                return Some(vec![Word::flag(
+                    meant(&OPTIONS, &flag, |it| line.takes(it)).unwrap_or(&flag),
+                )]);
             }
             "port" if line.takes("listen") => {
                 return Some(vec![Word::option("listen", format!("127.0.0.1:{}", value?))]);

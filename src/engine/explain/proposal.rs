@@ -7,8 +7,10 @@ use crate::model::promise::Condition;
 use crate::model::topology::Domain;
 use crate::support::sort::StableSort as _;
 
-/// What one search may spend. An answer for one dataset costs its number of nodes, so a large cluster gets few tries.
+/// What the search may spend on one size of the cluster. An answer for one dataset costs its number of nodes, so a large cluster gets few tries.
 const EFFORT_MAX: usize = 600;
+/// Riak has tens of thousands of combinations of settings.
+const NEAREST: usize = 400;
 /// A whole gate takes about as long as so many answers.
 const COST_OF_GATE: usize = 4;
 
@@ -228,10 +230,25 @@ impl DatabaseSettings<'_> {
             .collect()
     }
 
-    /// Itself, and then all other settings that are advisable, those with the fewest changes first.
+    /// Itself, and then some hundred other settings that are advisable, those with the fewest changes first.
     #[doc(hidden)]
     pub fn nearest_first(&self) -> Vec<Self> {
-        let mut all = self.variations(|_| true);
+        let (behaviour, mut all) = (&self.system.behaviour, vec![self.clone()]);
+        let mut next = 0;
+        // Each combination comes once, since a change only follows those of earlier settings.
+        while let Some(parent) = all.get(next).filter(|_| all.len() < NEAREST).cloned() {
+            let last = parent.values.iter().zip(&self.values).rposition(|(new, old)| new != old);
+            for (place, setting) in
+                self.system.settings.iter().enumerate().skip(last.map_or(0, |it| it + 1))
+            {
+                let others = setting.values(self.n()).filter(|it| {
+                    *it != self.values[place] && !behaviour.fixed.contains(&setting.option)
+                });
+                all.extend(others.map(|value| parent.with(place, value)));
+            }
+            next += 1;
+        }
+        all.retain(|it| it.values == self.values || (behaviour.is_advised)(it));
         // A majority stays one when the cluster grows, and a level such as TWO does not.
         let is_fixed =
             |value: &&Value| !matches!(value, Value::Word("QUORUM" | "quorum" | "majority"));

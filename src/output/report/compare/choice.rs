@@ -77,7 +77,7 @@ impl ChoiceReport<'_> {
             "To state your own requirements, use --consistency, --failures and --may-lose-writes."
                 .to_owned();
         if plan.rows[best.row].answer.is_some() {
-            hint += " `quorate recommend` also tries the settings that are not compared here.";
+            hint += " The command `recommend` also tries the settings that are not compared here.";
         }
         all.extend((!best.reasons.is_empty()).then_some(("note", hint)));
         all.extend(
