@@ -177,7 +177,9 @@ impl Tested<'_> {
     /// After a violation; `None` unless the settings allow it.
     pub(in crate::cli) fn after_violation(&self) -> Option<Next> {
         let start = format!("No options were found that guarantee {}. ", lacking(self.workload)?);
-        self.stronger().or_else(|| self.weaker(&start))
+        // The servers of the user's own cluster have further settings, so it need not settle for less.
+        self.stronger()
+            .or_else(|| self.weaker(&start).filter(|_| !self.workload.target.is_existing()))
     }
 
     /// After no violation was seen; `None` if the settings guarantee what is expected.
@@ -188,7 +190,7 @@ impl Tested<'_> {
         {
             return self.weaker("");
         }
-        self.after_violation()
+        self.after_violation().or_else(|| self.weaker(""))
     }
 
     /// A test that sees more than one of so many operations, or of this real time.
