@@ -157,14 +157,31 @@ step_portable() {
     quorate=target/ci/portable/debug/quorate run_connect tests/connect/test_portable.py
 }
 
+# Zig has Apple's C library, but not its frameworks. This writes stubs with the symbols that our dependencies take from
+# those, so only these symbols stay unchecked. The arguments are the folder of the libraries, and that of the stubs.
+stub_frameworks() {
+    local pair name symbols
+    for pair in CoreFoundation:CF Security:Sec SystemConfiguration:SC; do
+        name=${pair%:*}
+        symbols=$(cat "$1"/lib{core_foundation,iana,objc2,rustls_platform,security,whoami}*.rlib | tr '\0' '\n' \
+            | LC_ALL=C grep -axE "_k?${pair#*:}[A-Za-z0-9]+" | sort -u | paste -sd ,)
+        mkdir -p "$2/$name.framework"
+        printf '%s\n' '--- !tapi-tbd' 'tbd-version: 4' 'targets: [ arm64-macos ]' \
+            "install-name: /System/Library/Frameworks/$name.framework/Versions/A/$name" \
+            'exports:' '  - targets: [ arm64-macos ]' "    symbols: [ $symbols ]" ... > "$2/$name.framework/$name.tbd"
+    done
+}
+
 # Links the program for macOS. Nothing here can run it.
 step_macos() {
     local target=aarch64-apple-darwin
     step_venv
     retry "$venv/bin/pip" install --requirement .ci/zig.txt
     use_target "$target"
-    PATH=$PATH:$PWD/$venv/bin CARGO_ZIGBUILD_PYTHON_PATH=$PWD/$venv/bin/python \
-        cargo-zigbuild rustc --locked --target "$target" --bin quorate -- -L "framework=$PWD/target/ci/frameworks"
+    export PATH=$PATH:$PWD/$venv/bin CARGO_ZIGBUILD_PYTHON_PATH=$PWD/$venv/bin/python
+    cargo-zigbuild zigbuild --locked --target "$target" --lib
+    stub_frameworks "$CARGO_TARGET_DIR/$target/debug/deps" target/ci/frameworks
+    cargo-zigbuild rustc --locked --target "$target" --bin quorate -- -L "framework=$PWD/target/ci/frameworks"
     # The first bytes of a Mach-O file for arm64.
     [ "$(od -An -N8 -tx4 "$CARGO_TARGET_DIR/$target/debug/quorate")" = ' feedfacf 0100000c' ]
 }

@@ -16,7 +16,7 @@ use quorate_output::report::{
 use super::Exit;
 use super::database::{DatabaseArgs, assignment};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended, for_gate};
+use super::next::{Next, ended, for_gate, for_remedy};
 use super::output::{OutputArgs, append_file, write_file};
 use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
@@ -270,7 +270,13 @@ impl QuestionArgs {
             Some(headline) => {
                 ended(explained.text() + &figures, &headline, |line| self.next(&line, search))
             }
-            None => explained.text() + &figures,
+            None => {
+                let next = for_remedy(&review.groups[0])
+                    .filter(|_| circumstances.options.system.is_some());
+                explained.text()
+                    + &figures
+                    + &next.map(|it| format!("\n{}", it.text())).unwrap_or_default()
+            }
         };
         circumstances.output.print(|| explained.json(model), text)?;
         Ok(explained.verdict().map_or(Exit::AsExpected, |verdict| Exit::of_headline(&verdict)))

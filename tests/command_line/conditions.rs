@@ -204,6 +204,8 @@ fn staleness_is_reported_in_versions_and_in_time() {
                            100ms to 1s: 100.00 % (72.25 to 100.00 %) of 10 reads
           delta            1.13ms: how much earlier reads must begin to be atomic
           gamma            1.13ms: how much longer operations must take to be atomic
+
+        result       ✗ Not linearizable: new-old-inversion, stale-read on 2 of 2 keys
     "#]]
     .assert_eq(&out[at + 1..]);
     let json = shell.quorate(&format!("check {history} --condition all --json")).ends(1).json();

@@ -58,6 +58,9 @@ fn a_violation_is_explained_with_a_timeline() {
 
           process 0  |- A write 1 -|
           process 1                  |- B read 0 -|
+
+        next         This draws the violation:
+                     quorate report stale.edn --initial 0 --open
     "#]]
     .assert_eq(&called.out);
 }

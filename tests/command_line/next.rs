@@ -70,7 +70,7 @@ fn the_command_after_a_failed_gate_passes() {
 }
 
 #[test]
-fn the_command_after_a_bad_run_passes() {
+fn the_command_after_a_bad_run_passes_or_decides_it() {
     let shell = Shell::new();
     for cluster in clusters() {
         for length in [20, 3000] {
@@ -79,7 +79,11 @@ fn the_command_after_a_bad_run_passes() {
             if matches!(answer.code, Some(1 | 2)) {
                 let (purpose, next) = suggestion(&call, &answer);
                 let after = pasted(&shell, &next);
-                assert_eq!(after.code, Some(0), "{call}: {next}: {after:#?}");
+                let may_fail = purpose.starts_with("A longer run may decide it");
+                assert!(
+                    after.code == Some(0) || may_fail && after.code == Some(1),
+                    "{call}: {next}: {after:#?}"
+                );
                 assert!(
                     !purpose.starts_with("These settings guarantee linearizability")
                         || after.out.starts_with("✓ Linearizable"),

@@ -88,6 +88,9 @@ fn queues_are_ordered_or_unordered_by_model() {
 
           process 0  |- A enqueue of 1 -| |- B enqueue of 2 -|
           process 1                                            |- C dequeue of 2 -|
+
+        next         This draws the violation:
+                     quorate report --model queue queue.jsonl --open
     "#]]
     .assert_eq(&called.out);
     shell.quorate("verify queue.jsonl proof.json").ends(0);

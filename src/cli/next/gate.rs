@@ -1,7 +1,7 @@
 //! The next command after a gate of `explain` has not passed.
 
 use quorate_engine::databases::settings::System;
-use quorate_engine::explain::{Asked, Proposal, Requirements, Search};
+use quorate_engine::explain::{Asked, Group, Proposal, Requirements, Search};
 
 use super::{Next, Retyped};
 use crate::cli::Command;
@@ -96,4 +96,13 @@ pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) 
             asked,
         },
     )
+}
+
+/// Without a gate: the command with the strongest remedy that still survives a failure.
+pub(in crate::cli) fn for_remedy(group: &Group) -> Option<Next> {
+    let (all, own) = (&group.remedies.changes, group.answer.guarantee.config.choice().ok()?);
+    let remedy = all.iter().rfind(|it| !it.is_fragile)?;
+    let changed = own.nearest_first().into_iter().find(|it| it.arguments() == remedy.arguments)?;
+    let line = Retyped::own()?.with_settings(own.system, &changed.changes_from(&own));
+    Next::checked(format!("This shows the cluster with {}", remedy.change), &line)
 }

@@ -10,7 +10,7 @@ use quorate_engine::support::escape;
 use quorate_output::report::{command_entry, entry};
 use tracing::subscriber::{NoSubscriber, with_default};
 
-pub(super) use self::gate::{for_gate, for_requirements};
+pub(super) use self::gate::{for_gate, for_remedy, for_requirements};
 pub(super) use self::runs::{Tested, for_budget};
 use super::vocabulary::Retyped;
 
@@ -29,6 +29,13 @@ impl Next {
         Self { purpose: purpose.into(), command: command.to_string() }
     }
 
+    pub(super) fn text(&self) -> String {
+        let mut text = String::new();
+        entry(&mut text, "next", &format!("{}:", escape::line(&self.purpose)));
+        command_entry(&mut text, "", &self.command);
+        text
+    }
+
     /// `None` if the options are refused.
     pub(super) fn checked(purpose: impl Into<String>, line: &Retyped) -> Option<Self> {
         line.parsed().map(|_| Self::new(purpose, line))
@@ -44,11 +51,9 @@ pub(super) fn ended(
     let (mut again, mut advice) = (String::new(), String::new());
     // The warnings of the commands that are tried are not about this one.
     if headline.exit_code() != 0
-        && let Some(Next { purpose, command }) =
-            with_default(NoSubscriber::new(), || next(Retyped::own()?))
+        && let Some(next) = with_default(NoSubscriber::new(), || next(Retyped::own()?))
     {
-        entry(&mut advice, "next", &format!("{}:", escape::line(&purpose)));
-        command_entry(&mut advice, "", &command);
+        advice = next.text();
     }
     if text.lines().count() + advice.lines().count() > SCREEN {
         entry(&mut again, "result", &escape::line(&headline.to_string()));
