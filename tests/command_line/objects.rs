@@ -277,6 +277,9 @@ fn total_queues_must_not_lose_or_invent_elements() {
 
           process 0  |- enqueue of 1 -|
           process 1                     |- dequeue of nothing -|
+
+        next         This draws the violation:
+                     quorate report --model total-queue queue.jsonl --open
     "#]]
     .assert_eq(&check(&[&put, &taken, &empty], 1));
     expect![[r#"
@@ -310,6 +313,9 @@ fn total_queues_must_not_lose_or_invent_elements() {
           No client ever enqueued 7, or its enqueue definitely failed.
 
           process 1  |- dequeue of 7 -|
+
+        next         This draws the violation:
+                     quorate report --model total-queue queue.jsonl --open
     "#]]
     .assert_eq(&check(&[&put, &phantom], 1));
     let unused = ["0 invoke enqueue 1", "0 fail enqueue 1", "0 invoke drain null", "0 ok drain []"];

@@ -29,8 +29,10 @@ def test_what_needs_linux_says_what_to_do_instead(host: Docker) -> None:
         assert "needs Linux; on this machine, " in called.text and called.err.count("\n") == 1, called
 
 
-def test_processes_are_killed_and_paused(host: Docker) -> None:
-    run = host.judged("--world", "processes", "--nemesis", "partition,kill,pause", "--duration", "15s", "--rate", "200")
+@pytest.mark.parametrize("fault", ["partition", "kill", "pause"])
+def test_processes_get_faults(host: Docker, fault: str) -> None:
+    workload = host.write("faults.toml", f'[[nemesis]]\nfault = "{fault}"\ninterval = "2s"\nduration = "500ms"\n')
+    run = host.judged(workload, "--world", "processes", "--duration", "10s", "--rate", "200")
     assert run.code == 0, run
 
 

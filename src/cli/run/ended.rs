@@ -1,6 +1,7 @@
 //! Prints the outcome of `quorate run`, and writes its page.
 
 use anyhow::{Context, Result};
+use quorate_checker::Gap;
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::protocol::Object;
 use quorate_engine::runs::judge::{Headline, checked_as};
@@ -106,6 +107,14 @@ impl Ended<'_> {
         }
         if headline.text.contains("budget") {
             return for_budget(&tested.line, args.budget.budget);
+        }
+        if let [first, _, ..] = &workload.nemesis[..]
+            && matches!(guarantee.gaps(), [Gap::NoProgress { .. }, ..])
+        {
+            return Next::checked(
+                "With one kind of fault, the cluster has more time to recover",
+                &longer.line.with("nemesis", first.kind.name),
+            );
         }
         enough.without_guarantee().or_else(|| longer.after_too_little())
     }
