@@ -93,6 +93,12 @@ impl Linted<'_> {
                 return Headline::inconclusive(
                     if report.skipped.iter().any(|(_, why)| why.contains("is a single server")) {
                         "no cluster was found, only single servers; to check one anyway, give its file to --from"
+                    } else if report
+                        .skipped
+                        .iter()
+                        .any(|(_, why)| why.contains("settings of clients"))
+                    {
+                        "no cluster was found, only clients; add the files of their servers, or describe these as TOML (docs/deployments.md)"
                     } else {
                         "no cluster was found that Quorate reads; docs/repositories.md lists those, and any other can be described as TOML (docs/deployments.md)"
                     },

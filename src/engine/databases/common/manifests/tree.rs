@@ -223,7 +223,7 @@ impl Tree {
                 .next()
         });
         if let Some(variable) = variable.filter(|it| it.len() > 2) {
-            self.wrong(format!("{name} comes from a variable, {variable}, whose value was not found; give it a value, as in .env, or write {expected} here"))
+            self.wrong(format!("{name} comes from a variable, {variable}, whose value was not found; write {expected} here, or for Compose give it a value in .env"))
         } else if self.is_unknown() || self.text().contains(['$', '{', '%']) {
             self.wrong(format!(
                 "{name} comes from a variable or from another place; expected {expected} there"

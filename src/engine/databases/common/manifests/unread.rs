@@ -123,6 +123,15 @@ fn file(
             &format!("it is unknown which chart gets these values; {RENDER_IT}"),
         ));
     }
+    if let Some(list) =
+        document.map(|it| it.get("initial-cluster")).filter(|it| it.text().contains([',', '$']))
+    {
+        return Some(unread(
+            &list,
+            name,
+            &format!("it is unknown which servers get this list of members; {DESCRIBE_IT}"),
+        ));
+    }
     let is_cluster = |sign: Sign| match sign {
         Sign::Image(_) => {
             text.contains("StatefulSet") || found.iter().filter(|it| it.1 == sign).count() > 2
