@@ -233,7 +233,12 @@ impl TortureArgs {
                 .map(|time| line.with("time-limit", format!("{}s", (time / SECOND * 5).max(120))));
             return Some(Next::new("This continues the campaign", longer.as_ref().unwrap_or(line)));
         }
-        let tested = tested(tally.inconclusive.first().map_or(0, |it| it.workload_index));
+        let mut tested = tested(tally.inconclusive.first().map_or(0, |it| it.workload_index));
+        // The faults of one seed may leave the cluster no time, however long its run is.
+        if self.runs.is_some_and(|runs| runs < RUNS_ENOUGH) && !tested.workload.is_real() {
+            tested.line = tested.line.with("runs", RUNS_ENOUGH).with("ops", manifest.ops.max(1000));
+            return tested.after_too_little();
+        }
         tested.without_guarantee().or_else(|| {
             tested
                 .lengthened(
@@ -382,6 +387,9 @@ fn reopen(
 
 /// The tally of all trials in a store, and [`Outcome::time`].
 type TimedTally = (Tally, Option<[Duration; 2]>);
+
+/// In a simulated campaign of so many runs, some run is conclusive for each kind of fault.
+const RUNS_ENOUGH: u64 = 20;
 
 /// The most of its time limit that a campaign of real nodes sets aside for shrinking.
 const SHRINKING_MAX: Duration = Duration::from_secs(20 * 60);

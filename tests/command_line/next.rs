@@ -115,6 +115,12 @@ fn other_commands_lead_to_a_pass_too() {
 }
 
 #[test]
+fn the_command_after_a_short_campaign_decides_it() {
+    let (shell, call) = (Shell::new(), "torture etcd --runs 2 --ops 5");
+    pasted(&shell, &suggestion(call, &shell.quorate(call).ends(2)).1).ends(0);
+}
+
+#[test]
 fn a_remedy_can_be_appended() {
     let shell = Shell::new();
     for (appended, plain) in [

@@ -108,6 +108,15 @@ impl Ended<'_> {
         if headline.text.contains("budget") {
             return for_budget(&tested.line, args.budget.budget);
         }
+        if workload.config.n == 1
+            && is_simulated
+            && matches!(guarantee.gaps(), [Gap::FaultMissed(_), ..])
+        {
+            return Next::checked(
+                "Only one node is simulated, so there is no link to cut. This kills it instead",
+                &longer.line.with("nemesis", "crash"),
+            );
+        }
         if let [first, _, ..] = &workload.nemesis[..]
             && matches!(guarantee.gaps(), [Gap::NoProgress { .. }, ..])
         {

@@ -29,7 +29,7 @@ pub(super) const OPTIONS: [(&str, &str); 25] = [
     ("replicas replication-factor replication", "rf"),
     ("read-ratio read-share reads-ratio", "read-fraction"),
     ("faults fault nemeses conditions", "nemesis"),
-    ("condition consistency-model guarantee require isolation", "consistency"),
+    ("condition consistency-model guarantee require expect isolation", "consistency"),
     ("concurrency connections", "clients"),
     ("threads parallel parallelism workers", "jobs threads clients"),
     ("operations requests", "ops"),
@@ -133,6 +133,9 @@ pub(super) fn of_options(line: &mut Line<'_>) {
                     Word::option("seed", first),
                     Word::option("runs", count.to_string()),
                 ]);
+            }
+            "survive" | "tolerate" if value? == "node" => {
+                return Some(vec![Word::option("failures", "1")]);
             }
             "survive" | "tolerate" if value?.parse::<u16>().is_err() => {
                 let flag = format!("lose-{}", value?);

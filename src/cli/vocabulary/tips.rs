@@ -45,7 +45,7 @@ const OPTIONS: [(&str, &str); 10] = [
     ),
     (
         "dcs datacenters datacentres data-centers data-centres regions",
-        "give the nodes and the replicas of each data centre, as in --nodes dc1=6,dc2=6 --rf dc1=3,dc2=3",
+        "give the nodes of each data centre, as in --nodes dc1=3,dc2=3; for Cassandra also its replicas, as in --rf dc1=3,dc2=3",
     ),
     ("list-faults list-nemeses", FAULTS),
     (
