@@ -191,7 +191,15 @@ impl Reported {
             let dir = places.iter().find(|dir| dir.join("report.html").is_file())?;
             let mut lines = format!("report       {}\n", dir.join("report.html").display());
             // One text has all findings of its run.
-            if dir.join(live::ISSUE).is_file() && !filed.contains(&run.to_owned()) {
+            if filed.contains(&run.to_owned()) {
+                entry(
+                    &mut lines,
+                    "note",
+                    &format!(
+                        "{id} comes from the same run as a finding above, so file only that text."
+                    ),
+                );
+            } else if dir.join(live::ISSUE).is_file() {
                 filed.push(run.to_owned());
                 lines += &format!("to file      {}\n", dir.join(live::ISSUE).display());
             }

@@ -149,7 +149,7 @@ fn an_error_leads_to_what_was_meant() {
         ("compare cassandra scylla", "one database"),
         ("check a.edn --proof a.json", "--certificate: Write the proof"),
         ("explain etcd -x", "`quorate explain -h`"),
-        ("explain etcd --dcs 2", "--nodes dc1=6,dc2=6"),
+        ("explain etcd --dcs 2", "--nodes dc1=3,dc2=3"),
         ("compare cassandra --read ONE QUORUM ALL", "separated by commas"),
         ("torture cassandra", "--time-limit 10m"),
         ("nemeses", "partition, crash"),
