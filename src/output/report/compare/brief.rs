@@ -29,6 +29,10 @@ fn columns([times, others]: &[[String; 4]; 2]) -> String {
 impl ComparisonReport<'_> {
     pub fn brief(&self) -> String {
         let (mut out, choice) = (self.head() + "\n", ChoiceReport(self.choice()));
+        // If there are several groups, the name of each row includes its own.
+        if let [only] = &self.groups()[..] {
+            out += &wrap(&only.name, 0, 2);
+        }
         for row in 0..self.plan.rows.len() {
             let verdict = |it: &Scenario| self.verdict(&self.results.of(row, *it));
             let first = verdict(&self.plan.scenarios[0]);
