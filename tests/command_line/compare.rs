@@ -286,6 +286,7 @@ fn stated_requirements_choose_the_row_or_fail() {
     let call = format!("compare --like kafka --write 0,1,all --min-insync 1,2 --rf 3 {SHORT}");
     let text = shell.quorate(&format!("{call} --consistency sequential --html p.html")).ends(0).out;
     assert!(text.starts_with("✓ Recommended: acks=all min.insync.replicas=2\n"), "{text}");
+    let text = text.replace("\n   ", " ");
     assert_eq!(
         [text.matches("not recommended: ").count(), text.matches("not modelled").count()],
         [5, 2],

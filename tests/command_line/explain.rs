@@ -367,6 +367,9 @@ fn a_database_is_explained_in_its_own_terms() {
 
             data loss    Losing the disks of 1 node (such as n1) can lose an acknowledged
                          write.
+
+            next         This shows the cluster with acks=all:
+                         quorate explain kafka --write all
         "#]],
     );
 }

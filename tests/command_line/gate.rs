@@ -298,7 +298,7 @@ fn every_line_that_matters_is_understood_or_refused() {
         ("--from topic quorum hasty --failures 1", 1, "acks=1"),
         ("--from topic env", 254, "env:2: found"),
         ("--from one-line.cfg", 254, "one-line.cfg:1: found"),
-        ("--from values.yaml", 254, "Helm"),
+        ("--from values.yaml", 254, "helm template"),
         ("--from my.cnf", 254, "Galera"),
         ("--from pg-altered.conf", 254, "pg-altered.conf:2: found"),
         ("--from cnpg.conf --failures 1", 1, "postgresql 2 nodes"),

@@ -36,9 +36,17 @@ fn a_command_means_the_same_in_capitals_and_with_spaces() {
         let other = shell.command("").args(words).output().expect("it starts");
         let [out, err] = [&other.stdout, &other.stderr].map(|it| String::from_utf8_lossy(it));
         assert_eq!(other.status.code(), plain.code, "{command}: {err}");
+        // The next command keeps the user's spelling.
+        let respelled = |line: &str| {
+            if line.trim_start().starts_with("quorate ") {
+                line.to_lowercase().replace(" , ", ",").replace('\'', "")
+            } else {
+                line.to_owned()
+            }
+        };
         // Run directories are named after the time.
         let timeless = |text: &str| -> Vec<String> {
-            text.lines().filter(|line| !line.contains("store/")).map(str::to_owned).collect()
+            text.lines().filter(|line| !line.contains("store/")).map(respelled).collect()
         };
         assert_eq!(timeless(&out), timeless(&plain.out), "{command}");
     }

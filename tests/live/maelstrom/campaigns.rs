@@ -44,7 +44,7 @@ fn a_killed_campaign_continues() {
     let out = shell.quorate("torture w.toml --runs 1000 --time-limit 1ms").ends(2).out;
     assert!(out.contains("time limit reached"), "{out}");
     shell.write("node.sh", "exit 1");
-    let err = shell.quorate("torture w.toml --runs 1").ends(254).err;
+    let err = shell.quorate("torture w.toml --runs 1 --store torture").ends(254).err;
     assert!(err.contains("the software of w has changed"), "{err}");
 }
 
