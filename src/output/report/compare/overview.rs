@@ -15,7 +15,10 @@ use crate::report::chart::{Axis, LETTER, name_within};
 const LINE: f64 = 30.0;
 const LOSS_LINE: f64 = 17.0;
 const PANEL: f64 = 190.0;
-const GAP: f64 = 34.0;
+/// Room for the figure of a mark at the end of its axis.
+const GAP: f64 = 44.0;
+/// How far the two marks of a row are from its middle, so that their figures do not touch.
+const SPREAD: f64 = 6.5;
 const NAME_MOST: usize = 44;
 /// The columns beside the latencies: the two lines of each title, and where it begins.
 const COLUMNS: [([&str; 2], f64); 5] = [
@@ -39,12 +42,13 @@ fn latencies(axis: &Axis, point: &Point, times: Of, y: f64) -> Markup {
     let measured = times(&point.measured.all).percentiles().into_iter().flatten().map(in_millis);
     let predicted = point.predicted.as_ref().and_then(|model| quantile(times(&model.all), 0.5));
     html! {
-        @for (time, (y, is_median)) in measured.zip([(y - 5.0, true), (y + 5.0, false)]) {
+        @for (time, (y, is_median)) in measured.zip([(y - SPREAD, true), (y + SPREAD, false)]) {
             (bar_across(axis, time, y))
             (dot((axis.at(time.value), y), is_median))
-            (text("soft figure", (axis.at(time.value) + 6.0, y + if is_median { -2.0 } else { 10.0 }), &super::millis_in_table(time.value * 1e6)))
+            @let end = if time.half_width().is_finite() { time.high } else { time.value };
+            (text("soft figure", (axis.at(end) + 6.0, y + 3.5), &super::millis_in_table(time.value * 1e6)))
         }
-        @if let Some(time) = predicted { (cross((axis.at(time), y - 5.0), 4.0)) }
+        @if let Some(time) = predicted { (cross((axis.at(time), y - SPREAD), 4.0)) }
     }
 }
 
@@ -116,7 +120,7 @@ impl ComparisonReport<'_> {
         losses: &[Loss],
     ) -> Markup {
         let (points, choice) = (self.results.first(scenario), ChoiceReport(self.choice()));
-        let axis = self.latency_axis(&points).placed([58.0, 304.0]);
+        let axis = self.latency_axis(&points).placed([58.0, 320.0 - GAP]);
         let chart = |point: &Point| {
             let content = html! {
                 @for shape in axis.across("latency, ms", [0.0, 2.0 * LINE]) { (shape) }
