@@ -52,11 +52,9 @@ fn names_of_zones(line: &Line<'_>) -> impl Iterator<Item = (String, String)> + u
 pub(super) fn numbered_zones(line: &mut Line<'_>) {
     line.replace(|line, word| {
         let down = word.as_option().filter(|(name, _)| *name == "down")?.1?;
-        Some(vec![Word::option(
-            "down",
-            names_of_zones(line)
-                .fold(down.to_owned(), |all, (rack, zone)| all.replace(&zone, &rack)),
-        )])
+        let racks = names_of_zones(line)
+            .fold(down.to_owned(), |all, (rack, zone)| all.replace(&zone, &rack));
+        (racks != down).then(|| vec![Word::option("down", racks)])
     });
 }
 
