@@ -11,13 +11,11 @@ use crate::skip::skip;
 const COLUMNS: usize = 80;
 const ESCAPE: char = '\u{1b}';
 
-/// Asserts that no line is too long, except those with paths, and commands to paste.
+/// Asserts that no line is too long, except those with paths.
 fn assert_fits(what: &str, printed: &str) {
     assert!(!printed.is_empty(), "{what} prints nothing");
     assert!(!printed.contains(ESCAPE), "{what}: {printed:?}");
-    let is_whole =
-        |line: &str| line.contains("store/") || line.starts_with("             quorate ");
-    for line in printed.lines().filter(|line| !is_whole(line)) {
+    for line in printed.lines().filter(|line| !line.contains("store/")) {
         assert!(line.chars().count() <= COLUMNS, "{what}: too wide: {line}");
     }
 }
