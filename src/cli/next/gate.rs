@@ -18,10 +18,10 @@ fn proposed(line: &Retyped, search: Search<'_>, purpose: &str) -> Option<Next> {
     } else {
         format!(", but only use it if {}", assumed.join(", and "))
     };
-    let reminder = if search.options.files.is_empty() {
+    let reminder = if search.options.files.is_empty() && search.options.discovered.is_none() {
         ""
     } else {
-        ". Its options override your files, and do not change them"
+        ". It changes neither your files nor your cluster"
     };
     Next::checked(format!("{purpose}{condition}{reminder}"), &line)
 }
