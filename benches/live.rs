@@ -1,7 +1,7 @@
 //! Measures live worlds: the throughput of the recorder alone and of three processes, the latency that the harness
 //! adds, and how quickly links are cut and healed.
 //!
-//! `cargo bench --bench live`
+//! `cargo bench --features bench --bench live`
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

@@ -2,7 +2,7 @@
 //! reads once at the next: the bounds of Stateright's example `linearizable-register` with two clients and an unordered
 //! network.
 //!
-//! `cargo bench --bench prove`
+//! `cargo bench --features bench --bench prove`
 
 use std::path::Path;
 

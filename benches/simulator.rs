@@ -1,7 +1,7 @@
 //! Measures client operations per second in the simulator on one core, with the history in memory. The baseline is an
 //! event loop that only delivers as many messages of the same size, with the same latencies.
 //!
-//! `cargo bench --bench simulator`
+//! `cargo bench --features bench --bench simulator`
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

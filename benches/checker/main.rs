@@ -1,6 +1,6 @@
 //! Checks histories in memory, including proofs, and compares a textbook search (Wing and Gong, Lowe).
 //!
-//! `cargo bench --bench checker`
+//! `cargo bench --features bench --bench checker`
 
 #[path = "../../checker/tests/common/appends.rs"]
 mod appends;

@@ -1,4 +1,4 @@
-"""Every command in a `sh` block of the manual ends as its page says: with 0, or as in its comment `# exits with N`.
+"""Every command of the manual ends as its page says: with 0, or as in its comment `# exits with N`.
 
 The commands of a page run in order, in one folder, and in namespaces without a route to the outside. Only their time
 limits are shortened. tests/long/documents.rs compares the output of the commands in `console` blocks.
@@ -18,6 +18,20 @@ BLOCK = re.compile(r"^(?:<!-- file: (\S+) -->\n+)?```(\w*)\n(.*?)^```$", re.MULT
 PAGES = [PROJECT / "README.md", PROJECT / "workloads/README.md", *sorted(PROJECT.glob("docs/**/*.md"))]
 # tests/report/pictures.rs runs this page.
 PAGES.remove(PROJECT / "docs/pictures/README.md")
+# Some commands within sentences have a placeholder, or need a file. These lines run in their place.
+COMPLETED = {
+    "quorate COMMAND -h": ["quorate run -h"],
+    "quorate explain FILE": ["quorate explain workloads/systems/etcd-linearizable.toml"],
+    "quorate run NAME": ["quorate run majority-abd"],
+    "quorate systems NAME": ["quorate systems etcd"],
+    "quorate systems install": ["quorate systems install etcd"],
+    "quorate torture --system VERSION --time-limit 10m": ["quorate torture --system etcd --time-limit 10m"],
+    "quorate run quorate.toml --acks 1": ["quorate init kafka", "{} --seed 1"],
+    "quorate check history.jsonl --model set --consistency convergence": [
+        "quorate run crdt-set --seed 1 && cp store/*/history.jsonl .",
+        "{}",
+    ],
+}
 
 
 def commands(page: Path) -> list[str]:
@@ -30,6 +44,14 @@ def commands(page: Path) -> list[str]:
         elif language == "console":
             found += [f"{line[2:]} || [ $? = 1 ]" for line in lines if line.startswith("$ ")]
     return found
+
+
+def commands_in_sentences() -> list[str]:
+    texts = [BLOCK.sub("", page.read_text()) for page in PAGES if page.parent.name != "reference"]
+    quoted = {" ".join(code.split()) for text in texts for code in re.findall(r"`([^`]+)`", text)}
+    # tests/live/own_quorums.rs has a finding for this one.
+    quoted.remove("quorate run reproduce.toml")
+    return sorted(code for code in quoted if code.startswith("quorate "))
 
 
 def having(option: str) -> list[str]:
@@ -70,6 +92,14 @@ def test_a_reader_follows_the_page(page: Path) -> None:
         if any("--connect" in line for line in lines):
             start_etcd(host)
         follow(host, ["quorate init --examples", *lines])
+
+
+@pytest.mark.parametrize("command", commands_in_sentences())
+def test_a_command_within_a_sentence(command: str) -> None:
+    is_only_named = len(command.split()) == 2
+    lines = COMPLETED.get(command, ["{} --help" if is_only_named else "{}"])
+    with Hosts(0) as host:
+        follow(host, ["quorate workloads --export .", *(line.format(command) for line in lines)])
 
 
 def test_the_commands_for_compose() -> None:
