@@ -28,6 +28,15 @@ fn for_all(project: &Project, command: &str, containers: &[Inspected]) -> Option
     (!ids.is_empty()).then(|| format!("{} {command} {}", project.engine.name, ids.join(" ")))
 }
 
+/// Podman refuses to remove a container on which another depends, so each pass tries those that are left.
+fn container_removal(engine: &str, ids: &[&str]) -> String {
+    let pass = format!(r#"for id in $ids; do {engine} rm -f $id || left="$left $id"; done"#);
+    format!(
+        r#"(left='{}'; for _ in $left; do ids=$left; left=; {pass}; done; [ -z "$left" ])"#,
+        ids.join(" ")
+    )
+}
+
 impl Started {
     pub(super) fn start(project: &Project, containers: &Containers) -> Result<Self, String> {
         if let Some(other) = containers.others.iter().find(|other| project.has_service_of(other)) {
@@ -92,7 +101,9 @@ impl Started {
             let users = format!("users=$({engine} ps -aq --filter {kind}={name})");
             format!(r#"{users} && {{ [ -n "$users" ] || {engine} {kind} rm {name}; }}"#)
         };
-        let containers = ["stop", "rm -f"].map(|command| for_all(project, command, &own));
+        let ids: Vec<&str> = own.iter().map(|one| &*one.container.id).collect();
+        let containers =
+            [for_all(project, "stop", &own), Some(container_removal(engine.name, &ids))];
         let started = Self::undone_by(containers.into_iter().flatten().chain(caused.map(removal)))?;
         created?;
         project.compose(&["up", "-d", "--no-recreate"])?;
@@ -115,5 +126,28 @@ impl Drop for Started {
             tracing::error!("a part of the project may be left: {why}");
         }
         self.watchdog.take().into_iter().for_each(Watchdog::dismiss);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_chain_of_dependent_containers_is_removed_in_any_order() {
+        // Each container is a file, and depends on the one with the next lower number.
+        let engine = "engine() { [ ! -e $(($3 + 1)) ] && rm $3; }";
+        for order in ["1 2 3", "1 3 2", "2 1 3", "2 3 1", "3 1 2", "3 2 1"] {
+            for (containers, left) in [("1 2 3", 0), ("1 2 3 4", 4)] {
+                let dir = tempfile::tempdir().unwrap();
+                let removal = container_removal("engine", &Vec::from_iter(order.split(' ')));
+                let status = std::process::Command::new("sh")
+                    .args(["-c", &format!("touch {containers}; {engine}; {removal}")])
+                    .current_dir(&dir)
+                    .status();
+                assert_eq!(status.unwrap().success(), left == 0, "{order}");
+                assert_eq!(dir.path().read_dir().unwrap().count(), left, "{order}");
+            }
+        }
     }
 }
