@@ -91,8 +91,8 @@ fn nodes_that_do_not_communicate_are_not_eventually_consistent() {
         assert!(output.contains("no node ever connected to another"), "{output}");
         // Nodes that are in touch may only lag, unless there is a deadline.
         let greet = "for peer in $QUORATE_PEERS; do curl -sm 1 ${peer#*=}; done; QUORATE_PEERS=";
-        let output = headline(greet, rest, 1);
-        assert!(output.starts_with("✗ Not linearizable: stale read"), "{output}");
+        let output = headline(greet, rest, 2);
+        assert!(output.contains("had not caught up") && output.contains("stale-read"), "{output}");
         let rest = format!("{rest}recovery = \"10s\"\n");
         for clients in ["", "count = 1\n"] {
             let output = headline("QUORATE_PEERS=", &format!("{rest}{clients}"), 1);

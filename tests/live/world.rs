@@ -310,7 +310,7 @@ fn weak_configurations_show_the_expected_anomalies() {
         ("first-steps/stale-read", ""),
         ("live/order-kept", "--ops 1000"),
         ("first-steps/lost-write-clock-skew", "--ops 3000"),
-        ("first-steps/lost-write-unsynced", "--ops 3000"),
+        ("first-steps/lost-write-unsynced", ""),
         ("first-steps/lost-write-wiped", "--ops 3000"),
     ] {
         let shell = Shell::new();

@@ -258,7 +258,9 @@ fn is_kept_in_containers(name: &str, subnet: u8, read: &'static str, write: &'st
     let Some(docker) = Docker::new() else { return };
     let (cluster, url) =
         start_cluster(&docker, name, subnet, Modes { read, write, isolation: None });
-    docker.0.write("faults.toml", FAULTS);
+    // A pass needs a failover, which takes NATS up to 11 s.
+    let longer = FAULTS.replace("\"3s\"", "\"15s\"").replace("\"30s\"", "\"60s\"");
+    docker.0.write("faults.toml", if name == "nats" { &longer } else { FAULTS });
     let output = docker.quorate(&format!(
         "run faults.toml --connect {url} --read {read} --write {write} --commands docker --seed 1"
     ));
