@@ -44,7 +44,7 @@ pub(super) struct LocationArgs {
 pub(super) struct ContainerArgs {
     #[command(flatten)]
     pub(super) location: LocationArgs,
-    /// An image with `sh`, `nsenter` and `nft`, from which faults are injected. --kubernetes needs one. --compose only does
+    /// An image with `sh`, `find`, `nsenter` and `nft`, from which faults are injected. --kubernetes needs one. --compose only does
     /// without access to the engine's host, as on Docker Desktop or without root.
     #[arg(long, value_name = "IMAGE")]
     helper_image: Option<String>,

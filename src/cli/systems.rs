@@ -269,6 +269,12 @@ fn as_text(system: &'static System, with_errors: bool) -> String {
     for setting in internals.settings.unwrap_or_default() {
         entry(&mut text, "setting", &format!("--set {}: {}", setting.name, setting.about));
     }
+    // A system's name begins with that of its product.
+    let has_releases = facts
+        .name
+        .split('-')
+        .next()
+        .is_some_and(|it| Release::parse(&format!("{it}@1.0.0")).is_ok());
     let is_of_servers = |kind: &&&FaultKind| {
         kind.unsupported_by(NodeKind::Embedded).is_some()
             && kind
@@ -276,6 +282,7 @@ fn as_text(system: &'static System, with_errors: bool) -> String {
                 .or(RealCluster::of(system).lacks(kind))
                 .is_none()
             && !(kind.damages_files && internals.checksummed_files.is_empty())
+            && (kind.name != "upgrade" || has_releases)
     };
     let faults: Vec<&str> =
         FaultKind::KINDS.iter().filter(is_of_servers).map(|kind| kind.name).collect();

@@ -212,6 +212,7 @@ impl TortureArgs {
     fn next(
         &self,
         Campaign { workloads, tally, missing, manifest, dir, .. }: &Campaign,
+        can_continue: bool,
         line: &Retyped,
     ) -> Option<Next> {
         // Other options make another campaign.
@@ -226,12 +227,23 @@ impl TortureArgs {
                 format!("quorate report {} --open", shell_path(dir)),
             )));
         }
+        if missing.is_some() && !can_continue && self.runs.is_some() {
+            return Some(Next::new(
+                "This starts a new night with time for all runs",
+                line.without(&["time-limit"]),
+            ));
+        }
         if missing.is_some() {
             let longer = self
                 .time
                 .filter(|_| tally.trials == 0)
                 .map(|time| line.with("time-limit", format!("{}s", (time / SECOND * 5).max(120))));
-            return Some(Next::new("This continues the campaign", longer.as_ref().unwrap_or(line)));
+            let purpose = if can_continue {
+                "This continues the campaign"
+            } else {
+                "This starts a new night"
+            };
+            return Some(Next::new(purpose, longer.as_ref().unwrap_or(line)));
         }
         let mut tested = tested(tally.inconclusive.first().map_or(0, |it| it.workload_index));
         // The faults of one seed may leave the cluster no time, however long its run is.
@@ -311,8 +323,11 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         Campaign { dir, manifest: store.manifest().clone(), workloads, tally, failed, missing };
     let outcome = Outcome { campaign, store, power, time, is_temporary: false, unsaved };
     let mut reported = outcome.conclude(nights, interrupt, quiet)?;
-    let exit =
-        args.outcome.print(&mut reported, nights, &|campaign, line| args.next(campaign, &line));
+    // In an archive, a night that has reached its time limit is finished.
+    let can_continue = nights.target().is_none() || args.store.is_some() || interrupt.pressed();
+    let exit = args
+        .outcome
+        .print(&mut reported, nights, &|campaign, line| args.next(campaign, can_continue, &line));
     reported.publish(nights, &[]);
     exit
 }

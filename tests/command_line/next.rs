@@ -129,6 +129,18 @@ fn the_command_after_a_short_campaign_decides_it() {
 }
 
 #[test]
+fn the_command_after_a_time_limit_finishes_the_campaign() {
+    for place in ["", "--store s", "--archive a", "--archive a --store s"] {
+        let shell = Shell::new();
+        let call = format!("torture --runs 2 --seed 1 --time-limit 1ms {place}");
+        let (purpose, command) = suggestion(&call, &shell.quorate(&call).ends(2));
+        pasted(&shell, &command).ends(0);
+        let nights = std::fs::read_dir(shell.path("a/campaigns")).map_or(1, Iterator::count);
+        assert_eq!(purpose.contains("continues"), nights == 1, "{call}: {purpose}");
+    }
+}
+
+#[test]
 fn the_command_after_an_inconclusive_exploration_decides_it() {
     let shell = Shell::new();
     for more in ["--states 3", "--depth 2", "--writers 0", "--protocol lww"] {

@@ -165,6 +165,9 @@ fn next(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
         0 => for_requirements(&line.without(&["nemesis"]), &plan.requirements()),
         // The text ends with the evidence, or with the figures that have regressed.
         1 => None,
+        _ if compared.results.is_interrupted => {
+            Some(Next::new("This repeats the comparison from the start", line))
+        }
         _ if compared.has_tested_too_little() => Next::checked(
             "Longer rounds may decide it",
             &line.without(&["ops", "time-limit"]).with("duration", "10s"),

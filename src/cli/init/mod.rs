@@ -57,7 +57,7 @@ pub(super) struct InitArgs {
     /// With --kubernetes: the context of kubectl.
     #[arg(long, value_name = "NAME", requires = "kubernetes")]
     context: Option<String>,
-    /// With --kubernetes or --compose: an image with `sh`, `nsenter` and `nft`, from which faults are injected.
+    /// With --kubernetes or --compose: an image with `sh`, `find`, `nsenter` and `nft`, from which faults are injected.
     #[arg(long, value_name = "IMAGE")]
     helper_image: Option<String>,
     /// Do not fail the job for a lost write that the settings allow.

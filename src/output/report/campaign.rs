@@ -4,11 +4,12 @@ use quorate_engine::campaigns::torture::live::{NearMisses, Scope};
 use quorate_engine::campaigns::torture::{
     CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped,
 };
+use quorate_engine::model::promise::Condition;
 use quorate_engine::runs::judge::{Headline, Mark};
 use quorate_engine::runs::verdict::Tested;
 use quorate_engine::support::escape;
 use quorate_engine::support::time::show_duration;
-use quorate_engine::workloads::RunSpec;
+use quorate_engine::workloads::{Expectation, RunSpec};
 use serde_json::{Value as Json, json};
 
 use super::Document;
@@ -169,7 +170,10 @@ pub fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> S
     if guarantees.is_empty() {
         return out;
     }
-    entry(&mut out, "checked", &guarantees.join(", "));
+    let expects_more = workload.expect == Expectation::Linearizable
+        && scope.by_guarantee.keys().any(|it| *it != Condition::Linearizable);
+    let expected = if expects_more { "linearizability, and the guarantee of " } else { "" };
+    entry(&mut out, "checked", &format!("{expected}{}", guarantees.join(", ")));
     let used: Vec<String> = scope
         .offered
         .iter()

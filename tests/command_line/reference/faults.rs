@@ -115,3 +115,19 @@ fn the_page_is_current() {
     add_targets(&mut page);
     page.check("faults.md");
 }
+
+#[test]
+fn systems_lists_the_faults_that_work() {
+    let shell = crate::Shell::new();
+    for system in SERVER_SYSTEMS {
+        let out = shell.quorate(&format!("systems {}", system.facts().name)).ends(0).out;
+        let listed =
+            out.split("\nmore faults").nth(1).unwrap().split("\nguarantees").next().unwrap();
+        for kind in
+            FaultKind::KINDS.iter().filter(|it| it.unsupported_by(NodeKind::Embedded).is_some())
+        {
+            let is_listed = listed.split(',').any(|name| name.trim() == kind.name);
+            assert_eq!(is_listed, works_on(kind, system), "{}: {out}", kind.name);
+        }
+    }
+}
