@@ -140,7 +140,7 @@ mod tests {
         for order in ["1 2 3", "1 3 2", "2 1 3", "2 3 1", "3 1 2", "3 2 1"] {
             for (containers, left) in [("1 2 3", 0), ("1 2 3 4", 4)] {
                 let dir = tempfile::tempdir().unwrap();
-                let removal = container_removal("engine", &Vec::from_iter(order.split(' ')));
+                let removal = container_removal("engine", &order.split(' ').collect::<Vec<_>>());
                 let status = std::process::Command::new("sh")
                     .args(["-c", &format!("touch {containers}; {engine}; {removal}")])
                     .current_dir(&dir)
