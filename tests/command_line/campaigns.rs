@@ -243,3 +243,17 @@ fn torture_quotes_the_detection_rate_of_a_calibration() {
     assert!(called.out.contains("a bug of class quorum would"), "{}", called.out);
     shell.quorate("calibrate --mutants bumblebee").ends(254);
 }
+
+#[test]
+fn reads_of_fallback_nodes_do_not_refute_convergence() {
+    // The search of this seed has a network so lossy that fallback nodes answer some final reads.
+    Shell::new().quorate("torture riak --runs 1 --seed 3").ends(0);
+}
+
+#[test]
+fn no_simulated_database_is_accused() {
+    for cluster in crate::next::clusters() {
+        let called = Shell::new().quorate(&format!("torture {cluster} --runs 10 --seed 1"));
+        assert!(matches!(called.code, Some(0 | 2)), "{cluster}: {called:#?}");
+    }
+}

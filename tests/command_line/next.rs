@@ -30,7 +30,7 @@ fn pasted(shell: &Shell, arguments: &str) -> Called {
 }
 
 /// Each database with its defaults, and with the first value of each of its levels.
-fn clusters() -> Vec<String> {
+pub(crate) fn clusters() -> Vec<String> {
     let mut all = Vec::new();
     // Every commit tries a sample.
     for system in

@@ -380,6 +380,18 @@ impl Settings {
     }
 }
 
+impl Configuration {
+    /// Why reads may disagree even after anti-entropy has made all replicas equal; `None` if they cannot.
+    pub(crate) fn hides_convergence(&self) -> Option<&'static str> {
+        let Settings { replicas, pr, .. } = self.own.sloppy;
+        let may_miss_replicas =
+            self.protocol == Protocol::Sloppy && pr == 0 && self.r + replicas <= self.n;
+        (self.anti_entropy && may_miss_replicas).then_some(
+            "reads still disagree, but on a slow or lossy network, fallback nodes without the data may answer them; set PR = 1",
+        )
+    }
+}
+
 pub(super) type StateMachine = Sloppy;
 
 pub(super) const FACTS: ProtocolInfo = ProtocolInfo {

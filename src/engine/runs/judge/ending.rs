@@ -119,11 +119,12 @@ impl Ending {
         let is_complete = run.final_reads.is_some() && run.stopped_at.is_none();
         let needs_repair =
             workload.needs_repair().filter(|_| !run.timing.service.store.is_repaired);
+        let fallbacks = workload.config.hides_convergence().filter(|_| workload.real().is_none());
         let are_nodes_separate = is_complete && object == Object::Register && are_separate(run);
         let mut ending = Self {
             is_complete,
             are_nodes_separate,
-            unsettled: if is_complete { needs_repair } else { Some(NOT_QUIET) },
+            unsettled: if is_complete { needs_repair.or(fallbacks) } else { Some(NOT_QUIET) },
             is_real: workload.is_real(),
             // Only the user can say how long the replicas of a real store may take.
             may_lag: workload.is_real()
