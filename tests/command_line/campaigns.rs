@@ -251,9 +251,11 @@ fn reads_of_fallback_nodes_do_not_refute_convergence() {
 }
 
 #[test]
-fn no_simulated_database_is_accused() {
+fn every_simulated_database_passes_its_campaign() {
     for cluster in crate::next::clusters() {
-        let called = Shell::new().quorate(&format!("torture {cluster} --runs 10 --seed 1"));
-        assert!(matches!(called.code, Some(0 | 2)), "{cluster}: {called:#?}");
+        let called =
+            crate::next::pasted(&Shell::new(), &format!("torture {cluster} --runs 10 --seed 1"));
+        let has_no_guarantee = called.code == Some(2) && called.out.contains("guarantees nothing");
+        assert!(called.code == Some(0) || has_no_guarantee, "{cluster}: {called:#?}");
     }
 }

@@ -20,7 +20,7 @@ fn suggestion(call: &str, answer: &Called) -> (String, String) {
     (purpose.split_whitespace().collect::<Vec<_>>().join(" ") + ":", arguments)
 }
 
-fn pasted(shell: &Shell, arguments: &str) -> Called {
+pub(crate) fn pasted(shell: &Shell, arguments: &str) -> Called {
     let mut command = std::process::Command::new("sh");
     command.args(["-c", &format!("\"$0\" {arguments}"), env!("CARGO_BIN_EXE_quorate")]);
     let output = command.current_dir(shell.path("")).output().expect("it starts");

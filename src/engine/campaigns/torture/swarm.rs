@@ -10,11 +10,11 @@ use rand::seq::SliceRandom as _;
 use crate::model::generator::{Mix, Pace, Values};
 use crate::model::latency::Latency;
 use crate::model::nemesis::{FaultKind, FaultSchedule, NodeKind, SettingUnit, Targets};
-use crate::model::promise::{data_centre_guarantees, promise, survived_for_good};
+use crate::model::promise::{Condition, data_centre_guarantees, promise, survived_for_good};
 use crate::model::protocol::NodeId;
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{MILLISECOND, Nanos};
-use crate::workloads::{RunSpec, Schedule};
+use crate::workloads::{Expectation, RunSpec, Schedule};
 
 /// Time allowed for recovery once delayed messages have arrived, in client timeouts.
 const RECOVERY_TIMEOUTS: u64 = 40;
@@ -57,6 +57,9 @@ pub(crate) fn draw(workload: &RunSpec, seed: Seed, ops: u64, search: Search) -> 
 
 fn draw_clients(workload: &mut RunSpec, ops: u64, rng: &mut Rng) {
     let has_cas = workload.config.protocol.facts().has_cas;
+    // Sequential consistency can only be decided if each read names its write.
+    let needs_distinct_values = workload.promise().condition == Condition::Sequential
+        && workload.expect != Expectation::Linearizable;
     let clients = &mut workload.clients;
     clients.ops = ops;
     clients.count = rng.random_range(2..=2 * clients.count.max(2));
@@ -72,7 +75,11 @@ fn draw_clients(workload: &mut RunSpec, ops: u64, rng: &mut Rng) {
     if let Values::Domain(size) = registers.values {
         registers.values = Values::Domain(rng.random_range(1..=2 * size).max(2));
     } else if has_cas && !registers.object.is_lock() && rng.random_ratio(1, 4) {
-        registers.values = Values::Domain(rng.random_range(2..=5));
+        // Drawn in any case, so that the rest of a seed's variant does not depend on the guarantee.
+        let size = rng.random_range(2..=5);
+        if !needs_distinct_values {
+            registers.values = Values::Domain(size);
+        }
     }
     if rng.random_ratio(1, 4) {
         clients.pace = Some(Pace::Poisson(rng.random_range(MILLISECOND / 10..=4 * MILLISECOND)));
