@@ -41,7 +41,8 @@ fn the_workload_in_the_ci_readme_tests_an_http_store() {
     fs::copy(project("workloads/http/store.py"), shell.path("store.py")).expect("it is writable");
     let page = recipe("README.md");
     let workload = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
-    let workload = workload.expect("a workload").replace("\"20s\"", "\"6s\"");
+    let workload =
+        workload.expect("a workload").replace("time_limit = \"20s\"", "time_limit = \"6s\"");
     shell.write("quorate.toml", workload);
     let workflow: Value = serde_yaml_ng::from_str(&recipe("store.yml")).expect("it is YAML");
     let steps = workflow["jobs"]["consistency"]["steps"].as_array().expect("there are steps");
