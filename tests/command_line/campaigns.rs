@@ -255,7 +255,8 @@ fn every_simulated_database_passes_its_campaign() {
     for cluster in crate::next::clusters() {
         let called =
             crate::next::pasted(&Shell::new(), &format!("torture {cluster} --runs 10 --seed 1"));
-        let has_no_guarantee = called.code == Some(2) && called.out.contains("guarantees nothing");
+        let has_no_guarantee =
+            called.code == Some(2) && called.out.contains("nothing is guaranteed by");
         assert!(called.code == Some(0) || has_no_guarantee, "{cluster}: {called:#?}");
     }
 }
