@@ -152,6 +152,35 @@ impl Lint<'_> {
     }
 
     fn add_review(self, judged: &mut Judged, deployment: &Deployment, review: &Review) {
+        Self::add_invalid_datasets(judged, deployment, review);
+        if self.add_unknown_size(judged, deployment) {
+            return;
+        }
+        for group in &review.groups {
+            for unmet in deployment.unmet_by_rule(group, self.requirements) {
+                let is_of_pods = group
+                    .exposures
+                    .iter()
+                    .any(|it| it.breaks(self.requirements) == Some(Requirement::Rack));
+                if unmet.requirement != Requirement::Rack || !is_of_pods {
+                    self.add_unmet(judged, deployment, group, &unmet);
+                }
+            }
+            self.add_exposures(judged, deployment, group);
+            for weakness in group.weaknesses.iter().filter(|it| it.severity == Severity::Setting) {
+                judged.add(
+                    (Level::Advice, "setting"),
+                    &Origin::Assumed,
+                    weakness.text.clone(),
+                    String::new(),
+                );
+            }
+        }
+        self.add_unknowns(judged, deployment, review);
+        Self::add_too_few_controllers(judged, deployment);
+    }
+
+    fn add_invalid_datasets(judged: &mut Judged, deployment: &Deployment, review: &Review) {
         for (name, problem) in &review.invalid {
             let dataset = deployment
                 .datasets
@@ -173,63 +202,42 @@ impl Lint<'_> {
                 )
                 .datasets = dataset.map(named).unwrap_or_default();
         }
-        if self.add_unknown_size(judged, deployment) {
-            return;
-        }
-        for group in &review.groups {
-            for unmet in deployment.unmet_by_rule(group, self.requirements) {
-                let is_of_pods = group
-                    .exposures
-                    .iter()
-                    .any(|it| it.breaks(self.requirements) == Some(Requirement::Rack));
-                if unmet.requirement != Requirement::Rack || !is_of_pods {
-                    self.add_unmet(judged, deployment, group, &unmet);
-                }
-            }
-            for exposure in &group.exposures {
-                let level = if exposure.breaks(self.requirements).is_some() {
-                    Level::Error
+    }
+
+    fn add_exposures(self, judged: &mut Judged, deployment: &Deployment, group: &Group) {
+        for exposure in &group.exposures {
+            let level = if exposure.breaks(self.requirements).is_some() {
+                Level::Error
+            } else {
+                Level::Advice
+            };
+            let (rule, fix) = exposure.rule_and_fix();
+            let fix = deployment.knowledge.fixes.get(rule).map_or(fix, |own| (*own).to_owned());
+            let origin = &exposure.risk.origin;
+            // It is the fault of the pods, so the worst dataset speaks for all.
+            let is_known = |it: &Finding| {
+                it.rule == rule
+                    && *origin
+                        == Origin::File {
+                            path: it.path.clone(),
+                            line: if it.has_line { it.line } else { 0 },
+                        }
+            };
+            if !judged.findings.iter().any(is_known) {
+                let finding =
+                    judged.add((level, rule), origin, exposure.weakness.text.clone(), fix);
+                if rule == "ephemeral" {
+                    // Each pool that keeps no data is a finding of its own, whatever its size.
+                    finding.digest = Some(FxBuildHasher.hash_one(exposure.risk.nodes.first()));
                 } else {
-                    Level::Advice
-                };
-                let (rule, fix) = exposure.rule_and_fix();
-                let fix = deployment.knowledge.fixes.get(rule).map_or(fix, |own| (*own).to_owned());
-                let origin = &exposure.risk.origin;
-                // It is the fault of the pods, so the worst dataset speaks for all.
-                let is_known = |it: &Finding| {
-                    it.rule == rule
-                        && *origin
-                            == Origin::File {
-                                path: it.path.clone(),
-                                line: if it.has_line { it.line } else { 0 },
-                            }
-                };
-                if !judged.findings.iter().any(is_known) {
-                    let finding =
-                        judged.add((level, rule), origin, exposure.weakness.text.clone(), fix);
-                    if rule == "ephemeral" {
-                        // Each pool that keeps no data is a finding of its own, whatever its size.
-                        finding.digest = Some(FxBuildHasher.hash_one(exposure.risk.nodes.first()));
-                    } else {
-                        finding.gravity = usize::MAX
-                            - deployment
-                                .topology
-                                .nodes
-                                .len()
-                                .saturating_sub(exposure.risk.nodes.len());
-                    }
+                    finding.gravity = usize::MAX
+                        - deployment.topology.nodes.len().saturating_sub(exposure.risk.nodes.len());
                 }
             }
-            for weakness in group.weaknesses.iter().filter(|it| it.severity == Severity::Setting) {
-                judged.add(
-                    (Level::Advice, "setting"),
-                    &Origin::Assumed,
-                    weakness.text.clone(),
-                    String::new(),
-                );
-            }
         }
-        self.add_unknowns(judged, deployment, review);
+    }
+
+    fn add_too_few_controllers(judged: &mut Judged, deployment: &Deployment) {
         let controllers = deployment.topology.such(|node| node.is(Role::Controller));
         if let ([first] | [first, _], true) =
             (&controllers[..], judged.findings.iter().all(|it| it.rule != "failures"))
