@@ -45,7 +45,7 @@ show it, 2 interrupted or not found in the model.";
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ShrinkArgs {
-    /// A run directory, or a workload file.
+    /// A run directory, or a workload file (default: the latest run).
     #[arg(value_name = "RUN|WORKLOAD")]
     path: PathBuf,
     /// Seed, required for a workload file without a script or a seed.

@@ -283,7 +283,7 @@ impl Witnesses<'_> {
                     ""
                 };
                 format!(
-                    "the leader never changed, although {} hit it; raise `duration`{helpers}",
+                    "the leader never changed, although {} hit it; raise `duration` in [[nemesis]]{helpers}",
                     counted(hits, "fault")
                 )
             }
