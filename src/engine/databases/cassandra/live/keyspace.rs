@@ -16,7 +16,9 @@ use crate::model::protocol::NodeId;
 
 pub(super) const NAME: &str = "quorate";
 /// How long the nodes may take to learn of the table. The caller waits a little longer, and then cannot tell why.
-const AGREEMENT: Duration = Duration::from_secs(18);
+pub(super) const AGREEMENT: Duration = Duration::from_secs(18);
+/// The same for nodes that have just started. They are still busy, and compete for the cores of one machine.
+pub(super) const FIRST_AGREEMENT: Duration = Duration::from_secs(110);
 
 /// The table of the registers, with its keyspace.
 pub(super) fn table(spec: &ClusterSpec) -> String {
@@ -87,8 +89,8 @@ fn simple_keyspace_statement(replicas: &Replicas) -> String {
 }
 
 /// Creates the table of registers unless it exists, and waits until the nodes can use it.
-pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
-    let (spec, deadline) = (cluster.spec(), Instant::now() + AGREEMENT);
+pub(super) async fn create(cluster: &Cluster, node: NodeId, max_wait: Duration) -> io::Result<()> {
+    let (spec, deadline) = (cluster.spec(), Instant::now() + max_wait);
     let replicas = Replicas::of(spec, cluster.nodes.len());
     replicas.check_levels(cluster.modes).map_err(io::Error::other)?;
     // The data centres of a server of the user are unknown.

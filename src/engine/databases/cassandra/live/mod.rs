@@ -174,7 +174,7 @@ impl Lifecycle for Cassandra {
 
     fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
         request(cluster, |cluster| async move {
-            keyspace::create(&cluster, 0).await?;
+            keyspace::create(&cluster, 0, keyspace::FIRST_AGREEMENT).await?;
             if !cluster.spec().replicas.is_empty() {
                 let _ = cluster
                     .spec()
@@ -234,7 +234,9 @@ impl TestData for Cassandra {
     }
 
     fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        request(cluster, |cluster| async move { keyspace::create(&cluster, node).await })
+        request(cluster, |cluster| async move {
+            keyspace::create(&cluster, node, keyspace::AGREEMENT).await
+        })
     }
 
     fn replication(

@@ -11,7 +11,7 @@ use crate::databases::live::{Cluster, Member, Start};
 use crate::model::protocol::NodeId;
 
 /// Options for a small heap and a fast start.
-const JAVA: [&str; 8] = [
+const JAVA: [&str; 9] = [
     "-Xms256m",
     "-Xmx512m",
     "-XX:+UseSerialGC",
@@ -19,6 +19,8 @@ const JAVA: [&str; 8] = [
     "-Dcassandra-foreground=yes",
     // A node that misses a change of the schema asks for it after this time instead of a minute.
     "-Dcassandra.migration_delay_ms=100",
+    // If it cannot ask then, it tries again after this time instead of a minute.
+    "-Dcassandra.schema_pull_interval_ms=2000",
     "-Dcassandra.skip_wait_for_gossip_to_settle=0",
     "-Dcassandra.superuser_setup_delay_ms=0",
 ];
