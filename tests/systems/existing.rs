@@ -258,9 +258,14 @@ fn is_kept_in_containers(name: &str, subnet: u8, read: &'static str, write: &'st
     let Some(docker) = Docker::new() else { return };
     let (cluster, url) =
         start_cluster(&docker, name, subnet, Modes { read, write, isolation: None });
-    // A pass needs a failover, which takes NATS up to 11 s.
-    let longer = FAULTS.replace("\"3s\"", "\"15s\"").replace("\"30s\"", "\"60s\"");
-    docker.0.write("faults.toml", if name == "nats" { &longer } else { FAULTS });
+    let faults = match name {
+        // A pass needs a failover, which takes NATS up to 11 s.
+        "nats" => FAULTS.replace("\"3s\"", "\"15s\"").replace("\"30s\"", "\"60s\""),
+        // The other faults wait for a restart, which can take Cassandra 40 s.
+        "cassandra" => FAULTS.replace("\"30s\"", "\"120s\""),
+        _ => FAULTS.to_owned(),
+    };
+    docker.0.write("faults.toml", &faults);
     let output = docker.quorate(&format!(
         "run faults.toml --connect {url} --read {read} --write {write} --commands docker --seed 1"
     ));
