@@ -94,7 +94,8 @@ pub(super) struct ExplainArgs {
     #[command(flatten)]
     database: DatabaseArgs,
     /// Faults to assume, instead of the workload's. Only clock-skew, crash (a power failure) and wipe affect the
-    /// guarantee: partitions, and processes that die without losing data, are always assumed.
+    /// guarantee: partitions, and processes that die without losing data, are always assumed. So are delayed and lost
+    /// messages.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
     #[command(flatten)]
