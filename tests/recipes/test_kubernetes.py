@@ -184,7 +184,7 @@ def test_a_replacement_pod_continues_its_shard(namespace):
     assert 0 < len(before) < len(rows())
     assert rows()[: len(before)] == before
     (summary,) = namespace.data.glob("nights/*/summary.md")
-    assert f"in {len(rows('*')):,} runs" in summary.read_text()
+    assert f"\n{len(rows('*')):,} runs; " in summary.read_text()
 
 
 def test_the_merge_stops_waiting_for_a_lost_shard(namespace):
