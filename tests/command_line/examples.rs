@@ -198,3 +198,17 @@ fn every_example_of_every_command_runs() {
     assert!(failures.is_empty(), "{}", failures.concat());
     assert!(count > 50, "only {count} examples");
 }
+
+/// The build script chooses the files by their extensions, so a new kind of file is easily left out.
+#[test]
+fn init_writes_every_example_of_the_repository() {
+    let shell = Shell::new();
+    shell.quorate("init --examples").ends(0);
+    let mut git = Command::new("git");
+    git.args(["ls-files", "examples", "workloads"]).current_dir(project(""));
+    let files = String::from_utf8(git.output().unwrap().stdout).unwrap();
+    assert!(!files.is_empty());
+    for file in files.lines() {
+        assert!(fs::read(shell.path(file)).ok() == fs::read(project(file)).ok(), "{file}");
+    }
+}
