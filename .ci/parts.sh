@@ -132,14 +132,14 @@ step_connect() {
     run_connect "tests/connect/test_$1.py"
 }
 
-# `--compose`, `--kubernetes` or Patroni.
+# `--compose`, `--kubernetes`, Patroni or the Dockerfile.
 step_containers() {
     step_packages
     step_venv
     step_build
     install_podman
     apt_install busybox-static containerd containernetworking-plugins curl docker.io etcd-client haproxy \
-        openssl pgbouncer procps
+        mmdebstrap openssl pgbouncer procps
     install_systems etcd kafka mongodb postgresql redis
     conda_install pods coredns docker-compose kubernetes-client=1.34 kubernetes-node=1.34 kubernetes-server=1.34
     install_patroni
