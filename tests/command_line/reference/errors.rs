@@ -16,6 +16,9 @@ fn the_page_is_current() {
     page.contents(SERVER_SYSTEMS.iter().map(|system| system.facts().name).chain(["mysql"]));
     for facts in SERVER_SYSTEMS.iter().map(|system| system.facts()) {
         page.section(facts.name);
+        if facts.errors.is_empty() {
+            page.text("This database has no listed errors, so only the rules above apply.");
+        }
         let errors =
             facts.errors.iter().map(|it| ((it.name, it.is_definite, it.reason), it.pattern));
         let rows = grouped(errors).into_iter().map(|((name, is_definite, reason), patterns)| {
