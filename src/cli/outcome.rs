@@ -372,7 +372,9 @@ fn saved(
     let (drawn, seed) = torture::reproduction(workload, *seed, store.manifest().ops);
     let whole = format!("{name}-{finding}-{seed}.toml");
     let whole = store.save(&whole, &workload_file::text(&drawn, Some(seed)))?;
-    let story = shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, quiet);
+    let story = Progress::during_steps("shrinking", quiet, |describe| {
+        shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, describe)
+    });
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
         if story.script.is_some() {
             super::script::save(&story, path.clone())?;
@@ -385,12 +387,16 @@ fn saved(
 }
 
 /// The smallest reproduction of a finding; `None` if it cannot be shrunk.
-fn shrunk(drawn: &RunSpec, group: &Group, interrupt: Interrupt, quiet: bool) -> Option<RunSpec> {
+fn shrunk(
+    drawn: &RunSpec,
+    group: &Group,
+    interrupt: Interrupt,
+    describe: &dyn Fn(String),
+) -> Option<RunSpec> {
     let Group { finding, seed, .. } = group;
     let begun = Instant::now();
-    let mut progress = Progress::begin("shrinking", None, quiet);
-    let mut go_on = |left: u64, what| {
-        progress.describe(|| format!("{finding}: {} left", counted(left, what)));
+    let go_on = |left: u64, what| {
+        describe(format!("{finding}: {} left", counted(left, what)));
         begun.elapsed() < SHRINKING_MOST
     };
     let cancel = interrupt.cancel();

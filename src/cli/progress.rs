@@ -2,6 +2,7 @@
 
 use std::io::IsTerminal;
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -45,18 +46,32 @@ impl Progress {
 
     /// Does work that cannot report its steps, and shows for how long it has been going on.
     pub(super) fn during<T>(what: &'static str, quiet: bool, work: impl FnOnce() -> T) -> T {
+        Self::during_steps(what, quiet, |_| work())
+    }
+
+    /// The same for work that describes its state, but may take long between two descriptions.
+    pub(super) fn during_steps<T>(
+        what: &'static str,
+        quiet: bool,
+        work: impl FnOnce(&dyn Fn(String)) -> T,
+    ) -> T {
         let (done, waits) = mpsc::channel::<()>();
+        let state = &Mutex::new(None::<String>);
         let show = move || {
             let (mut progress, begun) = (Self::begin(what, None, quiet), Instant::now());
             while waits.recv_timeout(TICK_EVERY) == Err(RecvTimeoutError::Timeout) {
-                progress.wait(begun);
+                let latest = state.lock().unwrap_or_else(PoisonError::into_inner).clone();
+                match latest {
+                    Some(latest) => progress.describe(|| latest),
+                    None => progress.wait(begun),
+                }
             }
         };
         thread::scope(|scope| {
             // The work matters more than its progress, so it goes on without this thread.
             let _ = thread::Builder::new().spawn_scoped(scope, show);
             let _done = done;
-            work()
+            work(&|latest| *state.lock().unwrap_or_else(PoisonError::into_inner) = Some(latest))
         })
     }
 

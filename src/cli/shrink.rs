@@ -185,16 +185,16 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     }
     let begun = Instant::now();
     let time = Duration::from_nanos(args.time);
-    let mut progress = Progress::begin("shrinking", None, args.output.hides_progress());
     // The time limit is only looked at between runs, and a single run may take days.
     let limit = interrupt
         .limit(Some(time.saturating_add(Duration::from_nanos(quorate_engine::runs::run::GRACE))));
-    let shrunk = shrink::shrink(&workload, seed, args.anomaly, limit.cancel(), &mut |size| {
-        progress.describe(|| sized(size));
-        begun.elapsed() < time
+    let shrunk = Progress::during_steps("shrinking", args.output.hides_progress(), |describe| {
+        shrink::shrink(&workload, seed, args.anomaly, limit.cancel(), &mut |size| {
+            describe(sized(size));
+            begun.elapsed() < time
+        })
     });
     limit.end();
-    drop(progress);
     let shrunk = match shrunk {
         Ok(shrunk) => shrunk,
         Err(Unshrinkable::NoViolation) if args.anomaly.is_none() => {

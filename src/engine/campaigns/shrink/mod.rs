@@ -126,9 +126,10 @@ pub fn shrink(
     };
     let (run, recording) = shortest_run(&smaller, its_seed, anomaly, cancel);
     let (setting, moves) = up_to_violation(&smaller, &run, &recording, anomaly, cancel);
+    let is_shown = setting.shown_by(&moves, anomaly).is_some();
     go_on()?;
     // A script that only shows a stale read would hide the loss and its cause.
-    if setting.shown_by(&moves, anomaly).is_none() {
+    if !is_shown {
         return Err(Unshrinkable::Another { wanted: anomaly, found: Vec::new() });
     }
     let mut is_over = false;
@@ -254,7 +255,8 @@ fn reduce(
         if !go_on(&moves) {
             return moves;
         }
-        moves = simplify::connect(moves, &mut test);
+        // This tries each operation by itself, which can take longer than all the rest.
+        moves = simplify::connect(moves.clone(), &mut |near| go_on(&moves).then(|| test(near))?);
         moves = minimise(moves, |_| true, &mut test, &mut go_on);
     }
     if go_on(&moves) { simplify::rename(moves, &mut test) } else { moves }

@@ -23,7 +23,7 @@ pub(super) struct Setting {
     pub(super) config: Arc<Configuration>,
     pub(super) timeout: Nanos,
     pub(super) client_count: u32,
-    /// Cancels the checks of replayed histories.
+    /// Cancels [`Self::moves`] and [`Self::shown_by`]. With many messages in flight, each takes seconds.
     pub(super) cancel: Cancel,
 }
 
@@ -45,7 +45,7 @@ impl Setting {
         let mut named = self.named();
         let mut moves = Vec::new();
         let moments = recording.moments.iter().take_while(|moment| moment.at <= until);
-        for (id, moment) in (0 as Id..).zip(moments) {
+        for (id, moment) in (0 as Id..).zip(moments).take_while(|_| !self.cancel.is_requested()) {
             named.scheduler.pass(moment.at - named.scheduler.now());
             let step = named.named_step(&moment.step);
             if named.take(id, &moment.step).is_ok() {
@@ -56,7 +56,7 @@ impl Setting {
     }
 
     /// Executes the moves that are possible.
-    pub(super) fn replay(&self, moves: &[Move]) -> Replayed {
+    pub(super) fn replay<'m>(&self, moves: impl IntoIterator<Item = &'m Move>) -> Replayed {
         let mut named = self.named();
         let mut recorder = Recorder::new(None);
         let (mut taken, mut steps) = (Vec::new(), Vec::new());
@@ -82,7 +82,11 @@ impl Setting {
 
     /// The moves that were possible, if they still show the anomaly.
     pub(super) fn shown_by(&self, moves: &[Move], anomaly: Anomaly) -> Option<Vec<Move>> {
+        let moves = moves.iter().take_while(|_| !self.cancel.is_requested());
         let Replayed { moves, history, scheduler, .. } = self.replay(moves);
+        if self.cancel.is_requested() {
+            return None;
+        }
         let found = anomalies_of_steps(&self.workload, (&history, scheduler), self.cancel);
         is_among(anomaly, &found).then_some(moves)
     }
@@ -108,5 +112,34 @@ impl Move {
     /// Whether it invokes an operation.
     pub(super) fn is_operation(&self) -> bool {
         matches!(self.step, NamedStep::Ask { .. })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicBool;
+
+    use super::super::{record, up_to_violation, what_to_show};
+    use super::*;
+    use crate::support::rng::Seed;
+    use crate::workloads::File;
+
+    #[test]
+    fn cancelling_stops_the_search_but_not_the_replay_for_a_script() {
+        static CANCELLED: AtomicBool = AtomicBool::new(true);
+        let text = "[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n[clients]\nops = 300";
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        for seed in (1..=3).map(Seed) {
+            let (anomaly, _) = what_to_show(&workload, seed, None, Cancel::NEVER).unwrap();
+            let (run, recording) = record(&workload, seed, workload.clients.ops, Cancel::NEVER);
+            let (setting, moves) =
+                up_to_violation(&workload, &run, &recording, anomaly, Cancel::NEVER);
+            assert!(setting.shown_by(&moves, anomaly).is_some());
+
+            let cancelled = Setting { cancel: Cancel::when(&CANCELLED), ..setting };
+            assert_eq!(cancelled.moves(&recording, Nanos::MAX), []);
+            assert_eq!(cancelled.shown_by(&moves, anomaly), None);
+            assert_eq!(cancelled.replay(&moves).moves, moves);
+        }
     }
 }

@@ -37,14 +37,11 @@ pub(super) fn told(
         return scripted(&base, &with_times(setting, moves).unwrap_or_default());
     }
     let few = with_few_clients(setting, moves);
-    let tellings = [
-        without_times(&few, moves, anomaly),
-        with_times(&few, moves),
-        without_times(setting, moves, anomaly),
-        with_times(setting, moves),
-    ];
     let works = |lines: &Vec<ScriptLine>| shows(&scripted(&base, lines), anomaly);
-    let lines = tellings.into_iter().flatten().find(works);
+    let lines = [&few, setting].into_iter().find_map(|setting| {
+        let timeless = without_times(setting, moves, anomaly).filter(works);
+        timeless.or_else(|| with_times(setting, moves).filter(works))
+    });
     let lines = lines.expect("the script with all times reproduces the run");
     scripted(&base, &shorten(&base, lines, anomaly, go_on))
 }
