@@ -35,7 +35,10 @@ fn check(system: &str, required: &[&str]) {
         assert_eq!(explained == 1, !items(&settings["unmet"]).is_empty(), "{about}");
         let (_, compared) =
             quorate(&[&["compare", "--like", system], &own[..], required, &load].concat());
-        assert_eq!(compared["ranking"][0]["unmet"], settings["unmet"], "{about}");
+        // `compare` may add durable settings after those that it was given, and rank them higher.
+        let given = &compared["highest_rates"][0]["name"];
+        let row = items(&compared["ranking"]).iter().find(|row| row["name"] == *given);
+        assert_eq!(row.expect(&about)["unmet"], settings["unmet"], "{about}");
     }
     // Among all levels, `compare` finds settings only if `recommend` does, and never prefers ones that miss more.
     let settings = SYSTEMS.iter().find(|it| it.name == system).expect("it is listed").settings;
@@ -51,17 +54,35 @@ fn check(system: &str, required: &[&str]) {
     assert!(missed[0] == 0 || !missed.contains(&0), "{system} {required:?}: {missed:?}");
 }
 
-#[test]
-fn the_three_commands_never_contradict_each_other() {
+/// Each model has a test of its own, because together they can exceed the time limit of a test.
+fn check_all(consistency: &str) {
     let mut cases = Vec::new();
     for system in SYSTEMS {
-        for consistency in ["linearizable", "weakly-regular", "sequential", "eventual"] {
-            for more in ["--failures 1", "--failures 0", "--failures 2 --may-lose-writes"] {
-                cases.push((system.name, format!("--consistency {consistency} {more}")));
-            }
+        for more in ["--failures 1", "--failures 0", "--failures 2 --may-lose-writes"] {
+            cases.push((system.name, format!("--consistency {consistency} {more}")));
         }
     }
-    for (system, required) in all_or_each(cases, 61) {
+    for (system, required) in all_or_each(cases, 43) {
         check(system, &required.split(' ').collect::<Vec<_>>());
     }
+}
+
+#[test]
+fn the_three_commands_agree_on_linearizability() {
+    check_all("linearizable");
+}
+
+#[test]
+fn the_three_commands_agree_on_weak_regularity() {
+    check_all("weakly-regular");
+}
+
+#[test]
+fn the_three_commands_agree_on_sequential_consistency() {
+    check_all("sequential");
+}
+
+#[test]
+fn the_three_commands_agree_on_eventual_consistency() {
+    check_all("eventual");
 }
