@@ -34,7 +34,7 @@ fn on_cassandra(shell: &Shell, workloads: &[String]) -> Vec<Value> {
     for row in rows.iter_mut().filter(|row| is_broken(row)) {
         assert!(has_unfinished_sstable(shell, row), "{called:#?}");
         row["judgement"] = "inconclusive".into();
-        row["found"].as_array_mut().unwrap().retain(|it| it != "reported-corruption");
+        row["found"].as_array_mut().expect("a list").retain(|it| it != "reported-corruption");
     }
     // A row leaves out the usual judgement.
     for row in rows.iter_mut().filter(|row| row["judgement"].is_null()) {
