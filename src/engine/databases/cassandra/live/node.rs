@@ -114,6 +114,9 @@ pub(super) fn command(cluster: &Cluster, node: NodeId, start: Start) -> io::Resu
         "-Dcassandra.ring_delay_ms={}",
         if moves_data { RING_DELAY.as_millis() } else { 1000 }
     ));
+    // A node drops a starting peer that is silent for half of this time, and never asks it for the schema again. The
+    // default is twice the ring delay, so with the short one, a single late round of gossip would be enough.
+    command.arg(format!("-Dcassandra.gossip_quarantine_delay_ms={}", 2 * RING_DELAY.as_millis()));
     if cluster.spec().has_operator {
         command.args(JMX).arg(format!("-Djava.rmi.server.hostname={}", own.ip));
         // An empty restart is a first start in a cluster that already knows the address.
