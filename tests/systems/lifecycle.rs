@@ -7,35 +7,17 @@ use crate::runbooks::{LOSSES, draw};
 use crate::shell::{Shell, read_json};
 use crate::{is_there, release_for_guarantees};
 
-/// Whether a node has skipped an SSTable that a power failure left unfinished. That is a bug of Cassandra
-/// (docs/systems/README.md), which shows only if the node happens to flush at that moment.
-fn has_unfinished_sstable(shell: &Shell, row: &Value) -> bool {
-    let faults = row["circumstances"]["faults"].as_array();
-    let log = std::fs::read_to_string(shell.path(&format!("real/runs/{}/merged.log", row["seed"])));
-    // A flush writes the table of contents last.
-    let is_unfinished = |line: &str| line.contains("Corrupt sstable") && !line.contains("TOC.txt");
-    faults.is_some_and(|faults| faults.contains(&"power failure".into()))
-        && log.is_ok_and(|log| log.lines().any(is_unfinished))
-}
-
 /// Runs each workload once on Cassandra, and returns their rows. A campaign keeps its cluster from one to the next.
 fn on_cassandra(shell: &Shell, workloads: &[String]) -> Vec<Value> {
     let (names, count) = (workloads.join(" "), workloads.len());
     let called = shell.quorate(&format!(
         "torture {names} --system cassandra --runs {count} --shrink-runs 0 --store real"
     ));
+    assert!(!called.out.contains("BUG"), "{called:#?}");
     let text =
         std::fs::read_to_string(shell.path("real/rows.jsonl")).expect("the campaign has begun");
     let mut rows: Vec<Value> = text.lines().map(|line| read_json(line.as_bytes())).collect();
     assert_eq!(rows.len(), count, "{called:#?}");
-    let is_broken = |row: &Value| row["judgement"] == "broken";
-    assert!(!called.out.contains("BUG") || rows.iter().any(is_broken), "{called:#?}");
-    // The callers still check what else such a run has found.
-    for row in rows.iter_mut().filter(|row| is_broken(row)) {
-        assert!(has_unfinished_sstable(shell, row), "{called:#?}");
-        row["judgement"] = "inconclusive".into();
-        row["found"].as_array_mut().expect("a list").retain(|it| it != "reported-corruption");
-    }
     // A row leaves out the usual judgement.
     for row in rows.iter_mut().filter(|row| row["judgement"].is_null()) {
         row["judgement"] = "kept".into();
@@ -53,10 +35,7 @@ fn on_cassandra(shell: &Shell, workloads: &[String]) -> Vec<Value> {
 fn until_judged<'n>(names: impl Iterator<Item = &'n str>, judgement: &str) {
     let mut left: Vec<String> = names.map(|name| format!("lifecycle/{name}")).collect();
     until_shown(|| {
-        let rows = on_cassandra(&Shell::new(), &left);
-        let is_clean = |row: &Value| row["found"][0].is_null();
-        assert!(judgement != "kept" || rows.iter().all(is_clean), "{rows:#?}");
-        let mut rows = rows.into_iter();
+        let mut rows = on_cassandra(&Shell::new(), &left).into_iter();
         left.retain(|_| rows.next().is_some_and(|row| row["judgement"] != judgement));
         or_miss(left.is_empty(), left.join(", "))
     });
@@ -101,7 +80,7 @@ fn cassandra_shows_no_anomaly_that_its_model_excludes() {
             "{name}: {}; simulated: {}; real: {} {}",
             model["promise"]["condition"], model["judgement"], real["judgement"], real["found"]
         );
-        assert!(model["judgement"] != "broken", "{name}: {model}");
+        assert!(model["judgement"] != "broken" && real["judgement"] != "broken", "{name}: {real}");
         assert!(!real["found"].as_array().into_iter().flatten().any(is_excluded), "{name}: {real}");
     }
     assert!(rows.iter().any(|row| row["judgement"] == "kept"), "{rows:#?}");
