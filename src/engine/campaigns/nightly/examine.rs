@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::Campaign;
 use super::saved::{Failure, Saved, without_bug};
 use super::signature::Signature;
-use crate::campaigns::shrink::{Unshrinkable, shrink};
+use crate::campaigns::shrink::{Unshrinkable, shrink_within};
 use crate::campaigns::torture::live::{Repeats, saved_as};
 use crate::campaigns::torture::{
     AssessedRow, Row, evidence, evidence_of, failures_with, reproduction,
@@ -36,6 +36,8 @@ const SEARCHED: (u64, u64) = (8, 200);
 const SEARCHED_OPS_MIN: u64 = 300;
 /// Time limit for shrinking a failure.
 const SHRINKING_MAX: Duration = Duration::from_secs(30);
+/// A longer script takes megabytes, and minutes to write. The workload with its seed is then the better reproduction.
+const SCRIPT_STEPS_MAX: usize = 20_000;
 
 /// Failures with the same signature.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -207,7 +209,8 @@ fn outruns_clocks(workload: &RunSpec) -> bool {
     lines.any(|line| matches!(line, ScriptLine::Timer { .. })) && with(true) != with(false)
 }
 
-/// The smallest script for a run with this anomaly; `None` if no script can show it. `watch` gets the steps left.
+/// The smallest script for a run with this anomaly; `None` if no script can show it, or the time was not enough for a
+/// short one. `watch` gets the steps left.
 pub fn shrink_to_script(
     workload: &RunSpec,
     seed: Seed,
@@ -218,7 +221,7 @@ pub fn shrink_to_script(
     let anomaly = Anomaly::REGISTER.into_iter().find(|it| it.name() == anomaly)?;
     let begun = Instant::now();
     let mut attempt = |anomaly| {
-        shrink(workload, seed, anomaly, cancel, &mut |size| {
+        shrink_within(SCRIPT_STEPS_MAX, workload, seed, anomaly, cancel, &mut |size| {
             watch(size.steps as u64);
             begun.elapsed() < SHRINKING_MAX
         })

@@ -109,6 +109,18 @@ pub fn shrink(
     cancel: Cancel,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Result<Shrunk, Unshrinkable> {
+    shrink_within(usize::MAX, workload, seed, wanted, cancel, watch)
+}
+
+/// Like [`shrink`], but a search that `watch` ends with more than `steps_max` steps counts as interrupted.
+pub(super) fn shrink_within(
+    steps_max: usize,
+    workload: &RunSpec,
+    seed: Seed,
+    wanted: Option<Anomaly>,
+    cancel: Cancel,
+    watch: &mut dyn FnMut(Size) -> bool,
+) -> Result<Shrunk, Unshrinkable> {
     workload.need_registers("shrinking")?;
     let go_on = || if cancel.is_requested() { Err(Unshrinkable::Interrupted) } else { Ok(()) };
     let found = what_to_show(workload, seed, wanted, cancel);
@@ -142,7 +154,16 @@ pub fn shrink(
         go_on()?;
     }
     let size = Size::of_moves(&moves, &setting);
-    let workload = tell::told(&smaller, seed, &setting, &moves, anomaly, &mut || go_on_at(size));
+    if size.steps > steps_max && !go_on_at(size) {
+        return Err(Unshrinkable::Interrupted);
+    }
+    let mut workload = tell::told(&smaller, &setting, &moves, anomaly, &mut || go_on_at(size));
+    let origin = format!("shrunk from {} with seed {seed}", smaller.name);
+    workload.about = if is_over || cancel.is_requested() {
+        format!("A reproduction of a {anomaly}, partly {origin}.")
+    } else {
+        format!("A minimal reproduction of a {anomaly}, {origin}.")
+    };
     let after = Size::of_script(&workload);
     Ok(Shrunk { anomaly, workload, before, after })
 }
@@ -283,6 +304,27 @@ impl Size {
                 )
             }),
             nodes: workload.config.n,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workloads::File;
+
+    #[test]
+    fn a_search_that_ends_early_is_not_minimal_and_keeps_to_its_size() {
+        let text = "[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n[clients]\nops = 300";
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        for seed in (1..=3).map(Seed) {
+            let about = |steps_max, has_time| {
+                shrink_within(steps_max, &workload, seed, None, Cancel::NEVER, &mut |_| has_time)
+                    .map(|shrunk| shrunk.workload.about)
+            };
+            assert!(about(1, true).unwrap().starts_with("A minimal reproduction"));
+            assert!(about(usize::MAX, false).unwrap().contains("partly shrunk"));
+            assert_eq!(about(1, false), Err(Unshrinkable::Interrupted));
         }
     }
 }

@@ -6,7 +6,6 @@ use super::moves::{Move, NamedStep};
 use super::replay::Setting;
 use crate::campaigns::shorten::{scripted, shorten, shows};
 use crate::model::client::Action;
-use crate::support::rng::Seed;
 use crate::support::time::Nanos;
 use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::scheduler::{ScriptLine, ScriptRecorder};
@@ -17,7 +16,6 @@ const STEP: Nanos = 1_000;
 /// The workload with the simplest script that shows the anomaly; if cancelled, with a literal one.
 pub(super) fn told(
     workload: &RunSpec,
-    seed: Seed,
     setting: &Setting,
     moves: &[Move],
     anomaly: Anomaly,
@@ -25,10 +23,6 @@ pub(super) fn told(
 ) -> RunSpec {
     let base = RunSpec {
         name: format!("{}-shrunk", workload.name),
-        about: format!(
-            "A minimal reproduction of a {anomaly}, shrunk from {} with seed {seed}.",
-            workload.name
-        ),
         expect: Expectation::Anomaly(anomaly),
         script: None,
         ..workload.clone()

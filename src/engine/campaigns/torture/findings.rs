@@ -186,6 +186,11 @@ impl Tally {
                 return;
             }
             Conclusion::Undecided(why) => why.to_owned(),
+            Conclusion::Inconclusive(Gap::Stopped { operations, .. })
+                if row.found.iter().any(|found| found == super::FLOOD) =>
+            {
+                format!("stopped as a {} after {operations} operations", super::FLOOD)
+            }
             Conclusion::Inconclusive(gap) => gap.to_string(),
         };
         let new = Inconclusive {
