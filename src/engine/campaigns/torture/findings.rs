@@ -309,3 +309,23 @@ impl Coverage {
         self.trials.range(after..).count() as u64
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workloads::File;
+
+    #[test]
+    fn a_flood_is_not_called_an_interruption() {
+        let workload = File::parse("w.toml".as_ref(), "").unwrap().to_spec().unwrap();
+        let why = |found: &[&str]| {
+            let row = serde_json::json!({ "trial": 0, "seed": 1, "ops": 7, "found": found });
+            let row = AssessedRow::from(serde_json::from_value::<Row>(row).unwrap());
+            let stopped = Gap::Stopped { by_violation: false, operations: 7 };
+            let row = row.assessed(Assessment::default().with([stopped]));
+            Tally::of_assessed(std::slice::from_ref(&workload), &[row]).inconclusive.remove(0).why
+        };
+        assert_eq!(why(&["message-flood"]), "stopped as a message-flood after 7 operations");
+        assert_eq!(why(&[]), "interrupted after 7 operations");
+    }
+}
