@@ -25,6 +25,7 @@ use crate::runs::judge::summarize_with_grounds;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
+use crate::support::text::warn_once;
 use crate::workloads::{File, RunSpec, slug};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
@@ -231,6 +232,12 @@ pub fn shrink_to_script(
         Err(Unshrinkable::Another { .. }) if anomaly != Anomaly::LostWrite => attempt(None),
         shrunk => shrunk,
     };
+    if shrunk == Err(Unshrinkable::Interrupted) && !cancel.is_requested() {
+        warn_once(&format!(
+            "the {anomaly} with seed {seed} still has over {SCRIPT_STEPS_MAX} steps after {SHRINKING_MAX:?} of \
+             shrinking, so the whole run is saved; `quorate shrink` with a longer --time-limit can reduce it"
+        ));
+    }
     shrunk.ok().map(|shrunk| shrunk.workload)
 }
 

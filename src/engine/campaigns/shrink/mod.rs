@@ -10,6 +10,7 @@ mod runbook;
 mod simplify;
 mod tell;
 mod unavailable;
+mod wire;
 
 use std::sync::Arc;
 
@@ -269,15 +270,15 @@ fn reduce(
 ) -> Vec<Move> {
     let mut test = |moves: &[Move]| setting.shown_by(moves, anomaly);
     let mut go_on = |moves: &[Move]| watch(Size::of_moves(moves, setting));
-    let mut moves = simplify::to_one_key(moves, &mut test);
+    let violated = setting.violated_keys(&moves);
+    let mut moves = simplify::to_one_key(moves, &violated, &mut test);
     moves = minimise(moves, Move::is_operation, &mut test, &mut go_on);
     moves = minimise(moves, Move::is_fault, &mut test, &mut go_on);
     for _ in 0..2 {
         if !go_on(&moves) {
             return moves;
         }
-        // This tries each operation by itself, which can take longer than all the rest.
-        moves = simplify::connect(moves.clone(), &mut |near| go_on(&moves).then(|| test(near))?);
+        moves = simplify::connect(moves, &mut test, &mut go_on);
         moves = minimise(moves, |_| true, &mut test, &mut go_on);
     }
     if go_on(&moves) { simplify::rename(moves, &mut test) } else { moves }
@@ -326,5 +327,23 @@ mod tests {
             assert!(about(usize::MAX, false).unwrap().contains("partly shrunk"));
             assert_eq!(about(1, false), Err(Unshrinkable::Interrupted));
         }
+    }
+
+    #[test]
+    fn the_first_step_finds_the_violated_register_among_many() {
+        let text = "[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n[clients]\nops = 600\nkeys = 60";
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        let shrunk = (1..=12)
+            .map(Seed)
+            .filter_map(|seed| shrink(&workload, seed, None, Cancel::NEVER, &mut |_| false).ok());
+        let keys = shrunk.map(|shrunk| {
+            let lines = shrunk.workload.script.iter().flat_map(Script::lines);
+            let keys = lines.filter_map(|line| match line {
+                ScriptLine::Begin { operation, .. } => Some(operation.key),
+                _ => None,
+            });
+            keys.collect::<std::collections::BTreeSet<_>>().len()
+        });
+        assert_eq!(keys.max(), Some(1));
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use super::wire::Wire;
 use crate::model::client::{Operation, classify};
 use crate::model::protocol::{NodeId, RequestId, Timer};
 use crate::support::time::Nanos;
@@ -68,8 +69,8 @@ enum Kind {
 pub(super) struct Named {
     pub(super) scheduler: Scheduler,
     client_count: u32,
-    /// The names of the messages in flight.
-    wire: Vec<Name>,
+    /// The messages in flight. The scheduler has none between two steps, since it would search them one by one.
+    wire: Wire<Name, Envelope>,
     /// The active timers, in the order of the scheduler.
     timers: Vec<((NodeId, Timer), Name)>,
     /// For each client, its current process and its operation in progress.
@@ -81,10 +82,16 @@ pub(super) struct Named {
 impl Named {
     pub(super) fn new(scheduler: Scheduler, client_count: u32) -> Self {
         let clients = (0..client_count).map(|process| (process, None)).collect();
-        let (wire, timers, requests) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let (wire, timers, requests) = (Wire::new(), Vec::new(), BTreeMap::new());
         let mut named = Self { scheduler, client_count, wire, timers, clients, requests };
         named.name_new(BEGINNING);
         named
+    }
+
+    /// The scheduler with the messages that are still in flight.
+    pub(super) fn finish(mut self) -> Scheduler {
+        self.scheduler.wire_mut().extend(self.wire.into_messages());
+        self.scheduler
     }
 
     /// Translates a step that is possible now.
@@ -128,11 +135,8 @@ impl Named {
     }
 
     fn carry(&self, fate: Fate, envelope: &Envelope, step: &Step) -> NamedStep {
-        let place = self.scheduler.wire().iter().position(|other| other == envelope);
-        place.map_or(NamedStep::Plain(step.clone()), |place| NamedStep::Carry {
-            fate,
-            name: self.wire[place],
-            link: (envelope.from, envelope.to),
+        self.wire.name_of(envelope).map_or(NamedStep::Plain(step.clone()), |name| {
+            NamedStep::Carry { fate, name, link: (envelope.from, envelope.to) }
         })
     }
 
@@ -164,8 +168,7 @@ impl Named {
                 }
             }
             NamedStep::Carry { fate, name, .. } => {
-                let place = self.wire.iter().position(|other| other == name)?;
-                let envelope = self.scheduler.wire()[place].clone();
+                let envelope = self.wire.get(*name)?.clone();
                 match fate {
                     Fate::Deliver => Step::Deliver(envelope),
                     Fate::Drop => Step::Drop(envelope),
@@ -186,16 +189,24 @@ impl Named {
         id: Id,
         step: &Step,
     ) -> Result<Vec<(Completion, Operation)>, StepError> {
-        let leaves = match step {
-            Step::Deliver(envelope) | Step::Drop(envelope) => {
-                self.scheduler.wire().iter().position(|other| other == envelope)
+        let carried = match step {
+            Step::Deliver(envelope) | Step::Drop(envelope) | Step::Duplicate(envelope) => {
+                let name = self.wire.name_of(envelope);
+                self.scheduler.wire_mut().extend(name.map(|_| envelope.clone()));
+                name
             }
             _ => None,
         };
-        let completions = self.scheduler.take(step)?;
-        if let Some(place) = leaves {
-            self.wire.remove(place);
+        let completions = self.scheduler.take(step);
+        if let Some(name) = carried {
+            let stays_in_flight = completions.is_err() || matches!(step, Step::Duplicate(_));
+            if stays_in_flight {
+                self.scheduler.take_off(0);
+            } else {
+                self.wire.remove(name);
+            }
         }
+        let completions = completions?;
         match step {
             Step::Begin { process, operation, .. } | Step::Ask { process, operation, .. } => {
                 self.clients[(process % self.client_count) as usize].1 = Some((id, *operation));
@@ -230,29 +241,26 @@ impl Named {
 
     /// Names new messages and timers.
     fn name_new(&mut self, cause: Id) {
-        let new = &self.scheduler.wire()[self.wire.len()..];
-        let first = self.wire.len();
-        for Envelope { to, message, .. } in new {
-            let kind = Kind::Message { to: *to, kind: message.kind() };
-            let alike = self.wire[first..].iter().filter(|name| name.kind == kind).count();
-            self.wire.push(Name { cause, kind, nth: alike as u32 });
+        let mut new: Vec<Kind> = Vec::new();
+        let mut name = |kind: Kind| {
+            let nth = new.iter().filter(|other| **other == kind).count() as u32;
+            new.push(kind);
+            Name { cause, kind, nth }
+        };
+        for envelope in self.scheduler.wire_mut().drain(..) {
+            let kind = Kind::Message { to: envelope.to, kind: envelope.message.kind() };
+            self.wire.send(name(kind), envelope);
         }
         let set = self.scheduler.timers();
         if self.timers.len() == set.len() && self.timers.iter().map(|(timer, _)| timer).eq(set) {
             return;
         }
         let mut before = std::mem::take(&mut self.timers).into_iter().peekable();
-        let mut new: Vec<Kind> = Vec::new();
         for timer in set {
             // Both are in the same order: a missing timer has fired or was cancelled.
             while before.next_if(|(other, _)| other < timer).is_some() {}
-            let named = before.next_if(|(other, _)| other == timer).unwrap_or_else(|| {
-                let kind = Kind::Timer(timer.1.kind);
-                let nth = new.iter().filter(|other| **other == kind).count() as u32;
-                new.push(kind);
-                (*timer, Name { cause, kind, nth })
-            });
-            self.timers.push(named);
+            let named = before.next_if(|(other, _)| other == timer);
+            self.timers.push(named.unwrap_or_else(|| (*timer, name(Kind::Timer(timer.1.kind)))));
         }
     }
 }

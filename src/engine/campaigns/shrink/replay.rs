@@ -1,13 +1,14 @@
 //! Replays moves, skipping those that are no longer possible.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate_checker::{Anomaly, Cancel, History};
+use quorate_checker::{Anomaly, Budget, Cancel, History, Proof, RegisterOptions, Value, check};
 
 use super::moves::{Id, Move, Named, NamedStep};
 use crate::campaigns::shorten::is_among;
 use crate::model::client::classify;
-use crate::model::protocol::Configuration;
+use crate::model::protocol::{Configuration, Key};
 use crate::runs::judge::anomalies_of_steps;
 use crate::runs::record::Recorder;
 use crate::support::time::Nanos;
@@ -23,7 +24,7 @@ pub(super) struct Setting {
     pub(super) config: Arc<Configuration>,
     pub(super) timeout: Nanos,
     pub(super) client_count: u32,
-    /// Cancels [`Self::moves`] and [`Self::shown_by`]. With many messages in flight, each takes seconds.
+    /// Cancels every method but [`Self::replay`]. For a long run, each takes seconds.
     pub(super) cancel: Cancel,
 }
 
@@ -77,7 +78,7 @@ impl Setting {
             steps.push((at, step));
             taken.push(way.clone());
         }
-        Replayed { moves: taken, steps, history: recorder.finish().0, scheduler: named.scheduler }
+        Replayed { moves: taken, steps, history: recorder.finish().0, scheduler: named.finish() }
     }
 
     /// The moves that were possible, if they still show the anomaly.
@@ -89,6 +90,20 @@ impl Setting {
         }
         let found = anomalies_of_steps(&self.workload, (&history, scheduler), self.cancel);
         is_among(anomaly, &found).then_some(moves)
+    }
+
+    /// The registers that are not linearizable after these moves.
+    pub(super) fn violated_keys(&self, moves: &[Move]) -> BTreeSet<Key> {
+        let history = self.replay(moves.iter().take_while(|_| !self.cancel.is_requested())).history;
+        let budget = Budget { cancel: self.cancel, ..Budget::GENEROUS };
+        let report = check(&history, &RegisterOptions::default(), budget);
+        let violated = report.keys.iter().zip(&history.keys).filter_map(|(result, key)| {
+            match (&result.proof, &key.key) {
+                (Proof::Counterexample(_), Some(Value::Int(key))) => Some(*key as Key),
+                _ => None,
+            }
+        });
+        violated.collect()
     }
 
     fn named(&self) -> Named {

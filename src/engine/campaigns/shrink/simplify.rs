@@ -1,6 +1,6 @@
 //! Simplifies moves without removing them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::moves::{End, Id, Move, NamedStep};
 use crate::model::client::Action;
@@ -8,12 +8,17 @@ use crate::model::protocol::{Key, TOMBSTONE, Value};
 
 type Test<'t> = dyn FnMut(&[Move]) -> Option<Vec<Move>> + 't;
 
-/// Keeps only the operations on one register, if that is enough.
-pub(super) fn to_one_key(moves: Vec<Move>, test: &mut Test<'_>) -> Vec<Move> {
-    let mut keys: Vec<Key> = moves.iter().filter_map(Move::key).collect();
-    keys.sort_unstable();
-    keys.dedup();
-    for key in keys {
+/// Each register that is tried alone costs a replay, and a test of durability has hundreds.
+const KEYS_TRIED: usize = 8;
+
+/// Keeps only the operations on one register, if that is enough. The `violated` registers are tried first.
+pub(super) fn to_one_key(
+    moves: Vec<Move>,
+    violated: &BTreeSet<Key>,
+    test: &mut Test<'_>,
+) -> Vec<Move> {
+    let keys: BTreeSet<Key> = moves.iter().filter_map(Move::key).collect();
+    for &key in violated.iter().chain(keys.difference(violated)).take(KEYS_TRIED) {
         let others = |way: &&Move| way.key().is_none_or(|other| other == key);
         let only: Vec<Move> = moves.iter().filter(others).cloned().collect();
         if let Some(left) = test(&only) {
@@ -24,57 +29,59 @@ pub(super) fn to_one_key(moves: Vec<Move>, test: &mut Test<'_>) -> Vec<Move> {
 }
 
 /// Removes the delay between clients and their nodes: requests and responses arrive immediately.
-pub(super) fn connect(moves: Vec<Move>, test: &mut Test<'_>) -> Vec<Move> {
-    let asks = |moves: &[Move]| -> Vec<Id> {
-        let far = |way: &&Move| matches!(way.step, NamedStep::Ask { direct: false, .. });
-        moves.iter().filter(far).map(|way| way.id).collect()
+pub(super) fn connect(
+    mut moves: Vec<Move>,
+    test: &mut Test<'_>,
+    go_on: &mut dyn FnMut(&[Move]) -> bool,
+) -> Vec<Move> {
+    let mut connected = |moves: &[Move], asks: &[Id]| {
+        [true, false].into_iter().find_map(|on_arrival| test(&direct(moves, asks, on_arrival)))
     };
-    let all = asks(&moves);
-    for when_it_arrives in [true, false] {
-        let near =
-            all.iter().fold(moves.clone(), |moves, ask| direct(&moves, *ask, when_it_arrives));
-        if let Some(left) = test(&near) {
-            return left;
-        }
+    let far = |way: &&Move| matches!(way.step, NamedStep::Ask { direct: false, .. });
+    let all: Vec<Id> = moves.iter().filter(far).map(|way| way.id).collect();
+    if let Some(left) = connected(&moves, &all) {
+        return left;
     }
-    let mut moves = moves;
     for ask in all {
-        for when_it_arrives in [true, false] {
-            if let Some(left) = test(&direct(&moves, ask, when_it_arrives)) {
-                moves = left;
-                break;
-            }
+        if !go_on(&moves) {
+            break;
         }
+        moves = connected(&moves, &[ask]).unwrap_or(moves);
     }
     moves
 }
 
-/// Makes an operation direct, at the time when its request was sent or arrived. It takes the id of the arrival, which
+/// Makes operations direct, at the time when their request was sent or arrived. Each takes the id of its arrival, which
 /// caused all its effects.
-fn direct(moves: &[Move], ask: Id, when_it_arrives: bool) -> Vec<Move> {
-    let arrival = moves.iter().position(|way| way.step == NamedStep::Arrive { ask });
-    let asked = moves.iter().position(|way| way.id == ask);
-    let (Some(arrival), Some(asked)) = (arrival, asked) else { return moves.to_vec() };
-    let place = if when_it_arrives { arrival } else { asked };
-    let mut near =
-        Move { id: moves[arrival].id, at: moves[place].at, step: moves[asked].step.clone() };
-    if let NamedStep::Ask { direct, .. } = &mut near.step {
-        *direct = true;
-    }
-    let mut made = Vec::with_capacity(moves.len());
-    for (number, way) in moves.iter().enumerate() {
-        match &way.step {
-            _ if number == place => made.push(near.clone()),
-            _ if number == arrival || number == asked => {}
-            NamedStep::End { ask: other, how: End::GiveUp } if *other == ask => {
-                let step = NamedStep::End { ask: near.id, how: End::GiveUp };
-                made.push(Move { step, ..way.clone() });
-            }
-            NamedStep::End { ask: other, .. } if *other == ask => {}
-            _ => made.push(way.clone()),
+fn direct(moves: &[Move], asks: &[Id], on_arrival: bool) -> Vec<Move> {
+    let asks: BTreeSet<Id> = asks.iter().copied().collect();
+    let asked: BTreeMap<Id, &Move> =
+        moves.iter().filter(|way| asks.contains(&way.id)).map(|way| (way.id, way)).collect();
+    let replacement = |arrival: &Move| {
+        let NamedStep::Arrive { ask } = arrival.step else { return None };
+        let mut near = Move { id: arrival.id, ..(*asked.get(&ask)?).clone() };
+        if let NamedStep::Ask { direct, .. } = &mut near.step {
+            *direct = true;
         }
-    }
-    made
+        Some((ask, near))
+    };
+    let replacements: BTreeMap<Id, Move> = moves.iter().filter_map(replacement).collect();
+    let changed = |way: &Move| {
+        let ask = match way.step {
+            NamedStep::Arrive { ask } | NamedStep::End { ask, .. } => ask,
+            _ => way.id,
+        };
+        let Some(near) = replacements.get(&ask) else { return Some(way.clone()) };
+        match way.step {
+            NamedStep::End { how: End::GiveUp, .. } => {
+                Some(Move { step: NamedStep::End { ask: near.id, how: End::GiveUp }, ..*way })
+            }
+            NamedStep::Arrive { .. } if on_arrival => Some(Move { at: way.at, ..near.clone() }),
+            NamedStep::Ask { .. } if !on_arrival => Some(near.clone()),
+            _ => None,
+        }
+    };
+    moves.iter().filter_map(changed).collect()
 }
 
 /// Renumbers registers from 0 and values from 1, and uses as few clients as possible.

@@ -137,6 +137,11 @@ impl Scheduler {
         &self.wire
     }
 
+    /// The same, for a caller that stores the messages itself between two steps.
+    pub(crate) fn wire_mut(&mut self) -> &mut Vec<Envelope> {
+        &mut self.wire
+    }
+
     /// The number of nodes.
     pub fn node_count(&self) -> NodeId {
         self.hosts.len() as NodeId
