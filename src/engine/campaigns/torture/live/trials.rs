@@ -2,6 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::channel;
 use std::time::Instant;
 use std::{fs, thread};
@@ -32,8 +34,6 @@ struct Trial {
     variant: RunSpec,
     recipe: Recipe,
     dir: PathBuf,
-    /// Whether a cluster of its workload has started before.
-    has_started: bool,
     begun: Instant,
 }
 
@@ -100,15 +100,7 @@ impl State<'_> {
             };
             variant.clients.time_limit = time;
         }
-        let has_started = self.rows.iter().any(|row| row.workload == workload);
-        Ok(Some(Trial {
-            number,
-            variant,
-            recipe,
-            dir: run_dir(self.store, seed),
-            has_started,
-            begun,
-        }))
+        Ok(Some(Trial { number, variant, recipe, dir: run_dir(self.store, seed), begun }))
     }
 
     fn record(&mut self, trial: Trial, finished: Finished, tally: &mut Tally) -> Result<()> {
@@ -159,6 +151,10 @@ impl LiveCampaign {
             .rev()
             .map(|job| ClusterSlot::new(store.file(&format!("clusters/{job}"))))
             .collect();
+        // By workload. A cluster may start while another one is still failing to, so the runs in progress share this.
+        let has_started: Vec<_> = (0..plan.workloads.len())
+            .map(|workload| AtomicBool::new(rows.iter().any(|row| row.workload == workload)))
+            .collect();
         let mut state = State {
             campaign: self,
             plan,
@@ -178,9 +174,10 @@ impl LiveCampaign {
                 {
                     left.next();
                     let (sender, slot) = (sender.clone(), idle.pop().expect("each job has a slot"));
+                    let has_started = &has_started[plan.trial(number).0];
                     scope.spawn(move || {
-                        let result =
-                            catch_unwind(AssertUnwindSafe(|| self.run_trial(plan, &trial, &slot)));
+                        let run = || self.run_trial(plan, &trial, &slot, has_started);
+                        let result = catch_unwind(AssertUnwindSafe(run));
                         let _ = sender.send((trial, result, slot));
                     });
                 }
@@ -203,37 +200,47 @@ impl LiveCampaign {
         plan: &Plan,
         trial: &Trial,
         slot: &ClusterSlot,
+        has_started: &AtomicBool,
     ) -> Result<Option<Finished>> {
         let (place, seed) = plan.trial(trial.number);
         let (base, dir, mut variant) = (&plan.workloads[place], &trial.dir, trial.variant.clone());
-        let mut run = self.run_keeping(slot, &variant, seed, dir);
-        let lacks_read_mode =
-            variant.real().is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());
-        match run.as_ref().err().and_then(|error| error.downcast_ref()) {
-            Some(LiveError::Unprepared { why, .. })
-                if lacks_read_mode && base.varied.contains(&Aspect::Read) =>
-            {
-                warn_once(&format!("runs go without a mode: {why}"));
-                let mut fixed = base.clone();
-                fixed.vary(base.varied.iter().copied().filter(|it| *it != Aspect::Read).collect());
-                variant = draw_recipe(&fixed, &trial.recipe, Election::default());
-                let _ = fs::remove_dir_all(dir);
-                run = self.run_keeping(slot, &variant, seed, dir);
-            }
-            // One slow start must not end a night of runs.
-            Some(error) if trial.has_started => {
-                tracing::warn!(
-                    "the cluster for seed {seed} did not start, and is started again: {error}"
-                );
-                run = self.run_keeping(slot, &variant, seed, dir);
-                if let Ok(Some(Finished { row, .. })) = &mut run {
-                    row.circumstances.get_or_insert_default().failed_starts += 1;
+        let mut may_drop_read_mode = base.varied.contains(&Aspect::Read);
+        let mut failed_starts = 0;
+        // Each remedy is tried once. A cluster may need both, in either order.
+        let mut run = loop {
+            let run = self.run_keeping(slot, &variant, seed, dir);
+            let lacks_read_mode = variant
+                .real()
+                .is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());
+            match run.as_ref().err().and_then(|error| error.downcast_ref()) {
+                Some(LiveError::Unprepared { why, .. })
+                    if lacks_read_mode && may_drop_read_mode =>
+                {
+                    warn_once(&format!("runs go without a mode: {why}"));
+                    may_drop_read_mode = false;
+                    let mut fixed = base.clone();
+                    fixed.vary(
+                        base.varied.iter().copied().filter(|it| *it != Aspect::Read).collect(),
+                    );
+                    variant = draw_recipe(&fixed, &trial.recipe, Election::default());
+                    let _ = fs::remove_dir_all(dir);
                 }
+                // One slow start must not end a night of runs.
+                Some(error) if has_started.load(Relaxed) && failed_starts == 0 => {
+                    tracing::warn!(
+                        "the cluster for seed {seed} did not start, and is started again: {error}"
+                    );
+                    failed_starts += 1;
+                }
+                _ => break run?,
             }
-            _ => {}
+        };
+        has_started.fetch_or(run.is_some(), Relaxed);
+        if let Some(Finished { row, .. }) = run.as_mut().filter(|_| failed_starts > 0) {
+            row.circumstances.get_or_insert_default().failed_starts += failed_starts;
         }
         let has_one_guarantee =
             base.varied.is_empty() && base.own_server().is_none_or(|it| it.settings.is_empty());
-        Ok(run?.map(|run| if has_one_guarantee { run } else { run.only_failures(&variant) }))
+        Ok(run.map(|run| if has_one_guarantee { run } else { run.only_failures(&variant) }))
     }
 }
