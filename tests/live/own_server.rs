@@ -171,6 +171,23 @@ fn the_setup_of_a_cluster_may_take_until_the_start_timeout() {
 }
 
 #[test]
+fn a_cluster_is_started_again_if_another_has_started_meanwhile() {
+    if !is_possible() {
+        return;
+    }
+    let shell = example("", "init = \"sh init.sh\"", "");
+    let fails_once_after_another_run = "case $QUORATE_DIR in *election*) exit ;; esac
+        mkdir failed || exit 0
+        until [ -s torture/rows.jsonl ]; do sleep 0.1; done
+        exit 1";
+    shell.write("init.sh", fails_once_after_another_run);
+    let called = shell
+        .quorate("torture store.toml --runs 2 --jobs 2 --duration 3s --rate 100 --nemesis none");
+    assert!(called.err.contains("did not start, and is started again"), "{called:#?}");
+    assert_eq!(read(&shell, "torture/rows.jsonl").lines().count(), 2, "{called:#?}");
+}
+
+#[test]
 fn client_programs_pass_a_correct_store_and_show_a_stale_read() {
     if !is_possible() {
         return;
