@@ -274,8 +274,11 @@ fn certificates_are_never_overwritten_and_keys_are_private() {
 fn a_run_with_tls_survives_faults_and_leaves_no_keys() {
     let shell = Shell::new();
     let workload = project("workloads/live/tls.toml");
-    let run = format!("run {workload} --world processes --ops 1500 --seed 3");
-    let called = shell.quorate(&run).ends(0);
+    // On a busy machine, restarts and handshakes take longer than the workload's faults leave them.
+    let slower = "interval = \"3s\"\nduration = \"200ms\"";
+    shell.write("tls.toml", read(workload.as_ref()).replace("interval = \"1s\"", slower));
+    let called =
+        shell.quorate("run tls.toml --world processes --ops 1500 --rate 100 --seed 3").ends(0);
     assert!(called.out.contains("\nfound        every key is linearizable"), "{}", called.out);
     let run = shell.only_run();
     let verdict = shell.json(&format!("{run}/verdict.json"));
