@@ -55,7 +55,7 @@ impl<N: Copy + Eq + Hash, M: Eq + Hash> Wire<N, M> {
 #[cfg(test)]
 mod tests {
     use rand::rngs::StdRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 
