@@ -203,6 +203,7 @@ fn deletes_keep_the_guarantee_of_a_protocol_and_only_happen_on_request() {
 fn cells(options: &str) -> Vec<Value> {
     let shell = Shell::new();
     shell.write("rtt.csv", "rtt_ms\n80\n");
+    shell.write("centres.csv", "rtt_ms,dc1,dc2\ndc1,0.5,20\ndc2,20,0.5\n");
     let all = shell
         .quorate(&format!("compare {options} --nemesis healthy --rounds 1 --json"))
         .ends(0)
@@ -233,6 +234,18 @@ fn only_weak_writes_are_lost_with_a_leader_or_a_disk() {
     assert_eq!(losses("--protocol raft,abd --n 3"), [[false, false]; 2]);
     let kafka = losses("--like kafka --rf 3 --acks 1,all");
     assert_eq!((kafka.len(), kafka[0], kafka[2]), (3, [true, true], [false, false]));
+}
+
+#[test]
+fn a_write_on_two_nodes_is_never_lost_with_one_disk_whatever_the_reads_reach() {
+    let reads = "--read LOCAL_ONE,LOCAL_QUORUM,QUORUM,LOCAL_SERIAL";
+    for rf in ["dc1=2,dc2=2", "dc1=3,dc2=2"] {
+        let cluster = format!("cassandra --rf {rf} --latencies centres.csv {reads} --write TWO");
+        let cells = cells(&format!("{cluster} --lost-writes --rate 100 --duration 1s"));
+        let lost: Vec<_> =
+            cells.iter().map(|cell| cell["lost_writes"]["without_disk"].as_u64()).collect();
+        assert!(lost.contains(&Some(0)) && lost.iter().max() == Some(&Some(0)), "{rf}: {lost:?}");
+    }
 }
 
 #[test]

@@ -157,6 +157,11 @@ impl RunSpec {
                 || self.promise().condition.forbids(Anomaly::StaleRead))
     }
 
+    /// Whether each node reads from a quorum of its own choice, so that no node's answer stands for another's.
+    pub(crate) fn has_read_quorums(&self) -> bool {
+        self.modelled_config().is_some_and(|config| config.protocol.has(Setting::R))
+    }
+
     /// Whether reads through all nodes find a write that only one replica holds. Without a leader, each node may ask
     /// other replicas than that one.
     pub(crate) fn reads_reach_every_replica(&self) -> bool {

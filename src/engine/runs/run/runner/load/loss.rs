@@ -50,8 +50,8 @@ pub struct LostWrites {
 /// One pass, which asks each node for each key that misses a value.
 struct Searching<'m> {
     missing: &'m mut Missing,
-    /// The keys that some node has shown in full.
-    read: &'m mut BTreeSet<Key>,
+    /// By key, the nodes that have shown it in full.
+    read: &'m mut BTreeMap<Key, NodeSet>,
     left: VecDeque<(NodeId, Operation)>,
     /// By worker.
     sent: BTreeMap<u32, (NodeId, Operation)>,
@@ -76,7 +76,7 @@ impl Phase for Searching<'_> {
         if let (Action::Poll(_), Response::ValueAt(_, offset)) = (action, response) {
             self.left.push_front((node, Operation { key, action: Action::Poll(offset + 1) }));
         } else {
-            self.read.insert(key);
+            self.read.entry(key).or_default().insert(node);
         }
     }
 
@@ -183,7 +183,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
     ) -> Result<Option<u64>, RunError> {
         let action = Action::read_of(self.workload.clients.registers.object);
         let (pause, mut read, mut fruitless) =
-            (PAUSE * self.workload.sim.timeout, BTreeSet::new(), 0);
+            (PAUSE * self.workload.sim.timeout, BTreeMap::new(), 0);
         while !missing.is_empty() && fruitless < FRUITLESS && self.stopped_at.is_none() {
             self.be_quiet(if fruitless > 0 { pause } else { 0 }, watch)?;
             let before = (count(missing), read.len());
@@ -194,6 +194,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
             missing.retain(|_, values| !values.is_empty());
             fruitless = if before == (count(missing), read.len()) { fruitless + 1 } else { 0 };
         }
-        Ok(missing.keys().all(|key| read.contains(key)).then(|| count(missing)))
+        // Without a leader, a node that cannot assemble a read quorum may still hold the value.
+        let needed = if self.workload.has_read_quorums() { nodes } else { NodeSet::default() };
+        let is_read = |key| read.get(key).is_some_and(|answered| answered.contains_all(needed));
+        Ok(missing.keys().all(is_read).then(|| count(missing)))
     }
 }
