@@ -10,10 +10,13 @@ use quorate_engine::runs::store::workload_file;
 use quorate_engine::support::escape;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::workloads::RunSpec;
-use quorate_output::report::{entry, explanation, script_picture};
+use quorate_output::report::{counted, entry, explanation, script_picture};
 use serde::Serialize;
 
 use super::output::replace_file;
+
+/// A script that is only partly shrunk can have a hundred thousand lines.
+const LINES_SHOWN: usize = 300;
 
 /// The files of a saved script.
 #[derive(Debug, Serialize)]
@@ -42,8 +45,13 @@ pub(super) fn script_text(workload: &RunSpec, saved: &Saved) -> String {
     entry(&mut text, "result", &judged.headline.to_string());
     text.push('\n');
     let of_runbook = workload.runbook().into_iter().flat_map(|runbook| runbook.text.lines());
-    for line in workload.script.iter().flat_map(|script| script.text().lines()).chain(of_runbook) {
+    let mut lines =
+        workload.script.iter().flat_map(|script| script.text().lines()).chain(of_runbook);
+    for line in lines.by_ref().take(LINES_SHOWN) {
         text += &format!("  {line}\n");
+    }
+    if let more @ 1.. = lines.count() {
+        text += &format!("  (and {} in the saved file)\n", counted(more as u64, "more line"));
     }
     // The steps of a runbook treat many keys alike.
     let shown = if workload.runbook().is_some() { 1 } else { usize::MAX };

@@ -188,10 +188,12 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     // The time limit is only looked at between runs, and a single run may take days.
     let limit = interrupt
         .limit(Some(time.saturating_add(Duration::from_nanos(quorate_engine::runs::run::GRACE))));
+    let mut is_out_of_time = false;
     let shrunk = Progress::during_steps("shrinking", args.output.hides_progress(), |describe| {
         shrink::shrink(&workload, seed, args.anomaly, limit.cancel(), &mut |size| {
             describe(sized(size));
-            begun.elapsed() < time
+            is_out_of_time = begun.elapsed() >= time;
+            !is_out_of_time
         })
     });
     limit.end();
@@ -202,7 +204,13 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
         }
         Err(error) => return not_shrunk(&workload, seed, &error),
     };
-    report(args, &workload, Some(seed), &shrunk, interrupt)
+    let exit = report(args, &workload, Some(seed), &shrunk, interrupt)?;
+    if is_out_of_time {
+        tracing::warn!(
+            "the time ran out, so the script is only partly shrunk; a longer --time-limit can reduce it further"
+        );
+    }
+    Ok(exit)
 }
 
 /// Reproduces the anomaly of a real system's run in the model of that system.

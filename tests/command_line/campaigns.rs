@@ -149,6 +149,18 @@ fn runs_and_workloads_with_a_seed_can_be_shrunk() {
 }
 
 #[test]
+fn shrinking_that_runs_out_of_time_says_so_and_prints_no_huge_script() {
+    let shell = Shell::new();
+    let run = "run kafka --rf 3 --acks 1 --ops 8000 --seed 1";
+    shell.quorate(run).ends(1);
+    let early = shell.quorate("shrink --time-limit 1ms --save early.toml").ends(0);
+    assert!(early.err.contains("only partly shrunk"), "{early:#?}");
+    assert!(early.out.contains("more lines in the saved file)"), "{early:#?}");
+    let whole = shell.quorate("shrink x-lost-write --time-limit 1h").ends(0);
+    assert!(!whole.err.contains("partly") && !whole.out.contains("more line"), "{whole:#?}");
+}
+
+#[test]
 fn a_script_that_loses_a_write_is_shrunk_to_a_loss() {
     let shell = Shell::new();
     let shrunk = shell.quorate("shrink x-lost-write").ends(0);
