@@ -49,8 +49,6 @@ def commands(page: Path) -> list[str]:
 def commands_in_sentences() -> list[str]:
     texts = [BLOCK.sub("", page.read_text()) for page in PAGES if page.parent.name != "reference"]
     quoted = {" ".join(code.split()) for text in texts for code in re.findall(r"`([^`]+)`", text)}
-    # tests/live/own_quorums.rs has a finding for this one.
-    quoted.remove("quorate run reproduce.toml")
     return sorted(code for code in quoted if code.startswith("quorate "))
 
 
