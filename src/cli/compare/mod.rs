@@ -357,7 +357,7 @@ impl CompareArgs {
             && self.conditions.is_empty()
             && plan.scenarios.len() > 1
             && plan.rows.iter().all(Row::has_writes)
-            && Release::asked() == Release::Current;
+            && Release::asked() >= Release::Fifth;
         let is_usual = is_usual
             || plan.rows.iter().all(Row::has_writes)
                 && (self.workload.len() > 1 || plan.rows.iter().any(has_settings));

@@ -145,7 +145,7 @@ impl CompareArgs {
         let is_durable =
             |row: &Row| row.answer.as_ref().is_some_and(|answer| Safety::of(answer).is_durable);
         let is_free =
-            self.baseline.is_none() && self.save.is_none() && Release::asked() == Release::Current;
+            self.baseline.is_none() && self.save.is_none() && Release::asked() >= Release::Fifth;
         let is_needed = self.safety.of_theory().durability
             && rows.iter().all(|row| row.answer.is_some() && !is_durable(row));
         let Some(database) = self.database.with_two_in_sync().filter(|_| is_free && is_needed)

@@ -18,6 +18,8 @@ pub enum Release {
     Third,
     /// a3ca010.
     Fourth,
+    /// 5447476.
+    Fifth,
     /// This one, which is the default.
     Current,
 }
@@ -27,7 +29,7 @@ static ASKED: LazyLock<Result<Release, String>> = LazyLock::new(|| {
 });
 
 impl Release {
-    const ALL: [Self; 4] = [Self::First, Self::Second, Self::Third, Self::Fourth];
+    const ALL: [Self; 5] = [Self::First, Self::Second, Self::Third, Self::Fourth, Self::Fifth];
 
     fn commit(self) -> &'static str {
         match self {
@@ -35,6 +37,7 @@ impl Release {
             Self::Second => "7e51d23",
             Self::Third => "6f2761d",
             Self::Fourth => "a3ca010",
+            Self::Fifth => "5447476",
             Self::Current => "",
         }
     }

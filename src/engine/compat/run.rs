@@ -14,7 +14,7 @@ pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
 })];
 
 /// The hashes of the script and the style in the `report.html` of each release, which `serve` lets run.
-pub const REPORT_FINGERPRINTS: [[&str; 2]; 3] = [
+pub const REPORT_FINGERPRINTS: [[&str; 2]; 4] = [
     // dff405d
     [
         "sha256-o1JCG3kA+0QkWp8TDGOCOMYwkkLsw20aRDq8EtHhn1Y=",
@@ -29,6 +29,11 @@ pub const REPORT_FINGERPRINTS: [[&str; 2]; 3] = [
     [
         "sha256-bBAptCT3Z4JvH+qO+f8kVVpvEimlRSEQtv1p19tCd9g=",
         "sha256-ks+iJ5I4299kwovjjHzmzs0PQ2gE4hOvg+DFr7FMPco=",
+    ],
+    // 5447476
+    [
+        "sha256-vTX9Xau4ec6GlF94d36YTbxevwgPSzYcvouyxOR7pko=",
+        "sha256-fmVLDA+HxORg5bOwDyrZppzo+Ej0o+w4AHnQOH2tvoQ=",
     ],
 ];
 

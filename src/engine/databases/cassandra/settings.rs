@@ -235,7 +235,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
             .set("r", count(choice, read)?)
             .set("w", count(choice, write)?)
     };
-    let is_earlier = Release::asked() < Release::Current;
+    let is_earlier = Release::asked() < Release::Fifth;
     let cluster = match (read.is_serial(), write.is_serial()) {
         (true, true) => cluster,
         (true, false) if is_earlier => cluster.flag("plain_writes", true),
@@ -266,7 +266,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
 /// Gives a model the lifetime of tombstones, within the durations that a workload can have.
 fn expiring(model: Model, choice: &DatabaseSettings<'_>) -> Model {
     const MONTH: u64 = 30 * 86_400_000;
-    if Release::asked() < Release::Current && choice.word(&GC_GRACE) == "864000" {
+    if Release::asked() < Release::Fifth && choice.word(&GC_GRACE) == "864000" {
         return model;
     }
     model.mode("gc_grace", interned::text(&format!("{}ms", upkeep::grace(choice).clamp(1, MONTH))))

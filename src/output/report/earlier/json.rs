@@ -58,8 +58,8 @@ pub(crate) fn comparison_columns(columns: &[&'static str]) -> Vec<(&'static str,
             headings.truncate(zone + 1);
             headings[5..].rotate_right(1);
         }
-        release @ (Release::Third | Release::Fourth | Release::Current) => {
-            if release < Release::Current {
+        release @ (Release::Third | Release::Fourth | Release::Fifth | Release::Current) => {
+            if release < Release::Fifth {
                 headings.truncate(place("t_visibility_ns").unwrap_or(usize::MAX));
             }
             headings[stale].0 = "stale_predicted_at_most";
