@@ -139,8 +139,9 @@ impl RunSpec {
     pub(crate) fn store(&self) -> Option<Configuration> {
         match &self.target {
             Target::Installed(real)
-                if let Some(server) = self.own_server().filter(|it| it.is_leaderless) =>
+                if self.own_server().is_some_and(|server| server.is_leaderless) =>
             {
+                let server = self.own_server()?;
                 // If its quorums are unknown, a runbook must be safe with the smallest.
                 let is_synced = server.syncs.of(&real.spec.settings);
                 let durability =

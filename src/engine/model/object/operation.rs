@@ -72,7 +72,10 @@ pub(crate) fn paired(events: &[Event]) -> Vec<ObjectOp<'_>> {
 /// The key of an operation, or those of a transaction.
 pub(crate) fn keys_of(event: &Event) -> Vec<i64> {
     let key_of = |access: &Datum| match access {
-        Datum::List(access) if let [_, Datum::Int(key), ..] = access[..] => Some(key),
+        Datum::List(access) => match access[..] {
+            [_, Datum::Int(key), ..] => Some(key),
+            _ => None,
+        },
         _ => None,
     };
     match (&event.key, &event.value) {

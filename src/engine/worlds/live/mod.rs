@@ -287,25 +287,26 @@ impl Live {
                 let hosts = (disks, Nodes::Own(Box::new(nodes)));
                 Self::of(hosts, all, (1, namespace.as_deref()), max_wait, sender, events)
             }
-            Target::Installed(real) if let Some(slot) = slot => {
-                let kept = slot.take(real, place, spec)?;
-                let all = kept.nodes.ready_clients(clients);
-                let (namespace, nodes) =
-                    (kept.nodes.of_clients(), Nodes::Lent(Some(kept), slot.clone()));
-                Self::of((disks, nodes), all, (1, Some(&namespace)), max_wait, sender, events)
-            }
             Target::Installed(real) => {
-                let nodes = Installed::start(real, place, node_names, network, live, hazards)?;
-                let all = nodes.ready_clients(clients);
-                let namespace = nodes.of_clients();
-                Self::of(
-                    (disks, Nodes::Own(Box::new(nodes))),
-                    all,
-                    (1, Some(&namespace)),
-                    max_wait,
-                    sender,
-                    events,
-                )
+                if let Some(slot) = slot {
+                    let kept = slot.take(real, place, spec)?;
+                    let all = kept.nodes.ready_clients(clients);
+                    let (namespace, nodes) =
+                        (kept.nodes.of_clients(), Nodes::Lent(Some(kept), slot.clone()));
+                    Self::of((disks, nodes), all, (1, Some(&namespace)), max_wait, sender, events)
+                } else {
+                    let nodes = Installed::start(real, place, node_names, network, live, hazards)?;
+                    let all = nodes.ready_clients(clients);
+                    let namespace = nodes.of_clients();
+                    Self::of(
+                        (disks, Nodes::Own(Box::new(nodes))),
+                        all,
+                        (1, Some(&namespace)),
+                        max_wait,
+                        sender,
+                        events,
+                    )
+                }
             }
             Target::Existing(existing) => {
                 let nodes = ExistingNodes::start(existing, place, live)?;

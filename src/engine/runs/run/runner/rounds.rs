@@ -92,13 +92,13 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                 (self.recorder.position(), self.keys.iter().copied().collect());
             let through_all = (keys.len() * counts.1) as u64;
             let ops = match self.final_nodes {
-                // Once something is missing, more reads help: a node may pass each to any replica.
-                None if reads.quiet == quiet
-                    && let Some(readers) = self.readers_needed(silent) =>
-                {
-                    (keys.len() as u64 * readers).max(self.ops.min(SPARE_READS))
-                }
-                None => self.ops.max(if is_by_all { through_all } else { 0 }),
+                None => match self.readers_needed(silent) {
+                    // Once something is missing, more reads help: a node may pass each to any replica.
+                    Some(readers) if reads.quiet == quiet => {
+                        (keys.len() as u64 * readers).max(self.ops.min(SPARE_READS))
+                    }
+                    _ => self.ops.max(if is_by_all { through_all } else { 0 }),
+                },
                 Some(_) => 2 * through_all,
             };
             let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, ops);
