@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use quorate_engine::worlds::live::{remove_left_behind, remove_registers};
+use quorate_engine::worlds::live::{Leftover, remove_left_behind, remove_registers};
 use quorate_engine::worlds::machine::{features, syncs_per_second};
 use quorate_output::report::entry_at;
 use serde_json::json;
@@ -34,6 +34,9 @@ pub(super) struct DoctorArgs {
     /// Also remove what a killed `quorate run --connect URL` has left in the cluster. No such run may be in progress.
     #[arg(long, value_name = "URL")]
     connect: Option<String>,
+    /// Remove whatever has the name of the test data from the cluster, even if no run has marked it as its own.
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     location: LocationArgs,
     #[command(flatten)]
@@ -51,12 +54,15 @@ pub(super) fn doctor(args: &DoctorArgs) -> Result<Exit> {
     let listed = args.connect.as_ref().map(|url| args.tls.cluster(url)).transpose()?;
     let in_containers =
         args.location.cluster(listed.as_ref(), &args.tls, |found| Ok(found.with_helpers()))?;
+    let mut unmarked = None;
     if let Some(existing) = in_containers.or(listed) {
-        let home = remove_registers(&existing)?;
-        removed.extend(home.map(|home| format!("{home} in {}", existing.url)));
+        match remove_registers(&existing, args.force)? {
+            Some(Leftover::Removed(home)) => removed.push(format!("{home} in {}", existing.url)),
+            Some(Leftover::Unmarked(home)) => unmarked = Some(home),
+            None => {}
+        }
     }
-    let json =
-        || json!({ "features": features, "syncs_per_second": syncs, "left_behind": removed });
+    let json = || json!({ "features": features, "syncs_per_second": syncs, "left_behind": removed, "unmarked": unmarked });
     let text = || {
         let mut text = String::new();
         for feature in &features {
@@ -72,6 +78,12 @@ pub(super) fn doctor(args: &DoctorArgs) -> Result<Exit> {
         for what in &removed {
             let about = format!("removed {what} of a killed run");
             entry_at(&mut text, MARGIN, "leftovers", &about);
+        }
+        if let Some(home) = unmarked {
+            let about = format!(
+                "The cluster has {home}, without the mark of a run. If that data is not yours, add --force to delete it."
+            );
+            entry_at(&mut text, MARGIN, "kept", &about);
         }
         text
     };

@@ -104,8 +104,13 @@ pub(super) struct Interrupt(());
 
 #[expect(clippy::unused_self, reason = "a value proves that the handlers are installed")]
 impl Interrupt {
-    /// Installs the signal handlers.
+    /// Installs the signal handlers, unless they are installed.
     pub(super) fn listen() -> anyhow::Result<Self> {
+        // A second listener would take the first signal for the second.
+        static LISTENS: AtomicBool = AtomicBool::new(false);
+        if LISTENS.swap(true, SeqCst) {
+            return Ok(Self(()));
+        }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let mut signals = {
             let _inside = runtime.enter();

@@ -16,7 +16,7 @@ use quorate_engine::workloads::File;
 use quorate_engine::worlds::live::{Found, Search, current_context};
 
 use super::connect::TlsArgs;
-use super::interrupt::any_stop;
+use super::interrupt::{Interrupt, any_stop};
 
 const START_MAX: Duration = Duration::from_secs(120);
 
@@ -184,6 +184,10 @@ fn usual(url: Option<&Existing>) -> Search<'_> {
 
 /// Finds a cluster, and keeps it until the command ends.
 fn find<T>(location: &Location, search: Search<'_>, take: impl FnOnce(&Found) -> T) -> Result<T> {
+    // After Ctrl-C, a project that is starting is gone before the prompt returns.
+    if matches!(location, Location::Compose(_)) {
+        Interrupt::listen()?;
+    }
     let found = search.find(location).map_err(Error::msg).with_context(|| location.to_string())?;
     let taken = take(&found);
     FOUND.lock().unwrap_or_else(PoisonError::into_inner).push(found);

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use quorate_checker::Cancel;
 use quorate_engine::cluster::Replication;
 use quorate_engine::cluster::spec::ClusterSpec;
 use quorate_engine::databases::live::{
@@ -18,6 +19,7 @@ use quorate_output::report::{entry, wrap};
 use serde_json::{Value, json};
 
 use super::Exit;
+use super::interrupt::Interrupt;
 use super::output::OutputArgs;
 
 const EXAMPLES: &str = "Examples:
@@ -123,13 +125,18 @@ fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
         chosen.extend(all.filter(|facts| facts.find().is_err()).map(Package::Usual));
     }
     let (mut exit, mut all) = (Exit::AsExpected, Vec::new());
+    let interrupt = Interrupt::listen()?;
     for package in chosen {
-        match package.install() {
+        anyhow::ensure!(!interrupt.pressed(), "the other databases were not installed");
+        match package.install(interrupt.cancel()) {
             Ok((name, version, home)) if output.json => {
                 all.push(json!({ "name": name, "version": version, "home": home }));
             }
             Ok((name, version, _)) => {
-                println!("{} {version} is installed", name.split('@').next().unwrap_or_default());
+                super::print(&format!(
+                    "{} {version} is installed\n",
+                    name.split('@').next().unwrap_or_default()
+                ))?;
             }
             Err(error) => {
                 super::print_aside(&format!("error: {error}"));
@@ -149,7 +156,7 @@ enum Package {
 
 impl Package {
     /// Returns its name, its version, and the folder of its download, if any.
-    fn install(&self) -> Result<(String, String, Option<PathBuf>), BuildError> {
+    fn install(&self, cancel: Cancel) -> Result<(String, String, Option<PathBuf>), BuildError> {
         match self {
             Self::Usual(facts) => {
                 if facts.find().is_err() {
@@ -158,7 +165,7 @@ impl Package {
                         facts.name, facts.licence, facts.megabytes
                     ));
                 }
-                let version = facts.install()?.version;
+                let version = facts.install_until(cancel)?.version;
                 Ok((
                     facts.name.to_owned(),
                     version,
@@ -172,7 +179,11 @@ impl Package {
                         release.home().display()
                     ));
                 }
-                Ok((release.to_string(), release.install()?.version, Some(release.home())))
+                Ok((
+                    release.to_string(),
+                    release.install_until(cancel)?.version,
+                    Some(release.home()),
+                ))
             }
         }
     }

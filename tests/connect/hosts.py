@@ -247,6 +247,21 @@ class Hosts:
     def quorate(self, *words: Word, env: Mapping[str, str] | None = None) -> Called:
         return self.run([QUORATE, *words], env=env, check=False)
 
+    def clean_up(self, url: str, env: Mapping[str, str] | None = None) -> Called:
+        """Removes test data that no run has made, which takes --force. The data of a killed run must not need that."""
+
+        def doctor(*options: str) -> tuple[bool, bool]:
+            said = json.loads(self.run([QUORATE, "doctor", "--connect", url, "--json", *options], env=env).out)
+            return any("://" in left for left in said["left_behind"]), bool(said["unmarked"])
+
+        assert (doctor(), doctor("--force")) == ((False, True), (True, False))
+        # The end of the PID namespace also kills the watchdog, as the loss of a machine would.
+        script = 'rm -rf killed; "$@" & until grep -qs invoke killed/*/history.jsonl; do kill -0 $!; sleep 0.2; done'
+        run = [QUORATE, "run", "--connect", url, "--store=killed", "--keys=1", "--time-limit=1h"]
+        self.run(["unshare", "--pid", "--fork", "--mount-proc", "sh", "-ec", script, "sh", *run], env=env)
+        assert (doctor(), doctor()) == ((True, False), (False, False))
+        return self.quorate("doctor", "--connect", url, env=env)
+
     def explain(self, url: str, *options: Word, env: Mapping[str, str] | None = None) -> Any:
         """The document of `quorate explain`, which must succeed."""
         command = [QUORATE, "explain", "--connect", url, *options, "--json"]

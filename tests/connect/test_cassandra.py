@@ -226,7 +226,7 @@ def test_levels_are_compared_and_calibrate_the_model(hosts):
 def test_doctor_removes_what_a_run_has_left(hosts):
     cql(hosts, "CREATE KEYSPACE quorate WITH replication = {'class': 'NetworkTopologyStrategy', 'east': 2}")
     assert remains(hosts)
-    assert hosts.quorate("doctor", "--connect", URL).code == 0
+    assert hosts.clean_up(URL).code == 0
     assert_clean(hosts)
 
 

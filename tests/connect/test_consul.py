@@ -44,6 +44,15 @@ def cluster():
         yield hosts, token(hosts, "app", write), token(hosts, "monitor", read)
 
 
+def test_doctor_keeps_the_keys_of_the_user(cluster):
+    hosts, app, _ = cluster
+    for key in ("1", "config"):
+        consul(hosts, f"kv put quorate/{key} mine")
+    hosts.clean_up(f"consul://{app}@n2")
+    assert consul(hosts, "kv get -keys quorate/").split() == ["quorate/config"]
+    consul(hosts, "kv delete quorate/config")
+
+
 def test_a_token_without_other_rights_finds_and_tests_all_servers(cluster):
     hosts, app, _ = cluster
     url = f"consul://{app}@n2"

@@ -175,6 +175,71 @@ def test_nothing_is_left_after_quorate_is_killed(host: Containers) -> None:
     host.until(lambda: state(host) == before)
 
 
+@pytest.mark.parametrize("storage", ["{}", "./{}"], ids=["volumes", "folders"])
+def test_a_question_repeats_no_job_on_data_that_exists(host: Containers, storage: str) -> None:
+    services = {name: one | {"volumes": [storage.format(name * 2) + ":/data"]} for name, one in etcd("abc").items()}
+    # Only its script shows that this one is a server.
+    script = host.write("shop/start.sh", services["c"]["command"][2])
+    services["c"] |= {"command": ["sh", "/start.sh"], "volumes": [*services["c"]["volumes"], f"{script}:/start.sh"]}
+    put = "until etcdctl --endpoints a:2379 put {} 0; do sleep 1; done"
+    services["fill"] = service(put.format("balance"), depends_on=["a"])
+    services["app"] = service(put.format("quorate/config") + "; exec sleep 9999", depends_on=["a"])
+    services["a"]["container_name"] = "db"
+    file = describe(host, "shop/compose.yaml", services, volumes={name * 2: {} for name in "abc"})
+    host.compose("up", "-d", file=file)
+
+    def values() -> list[str]:
+        return host.engine("exec", "db", "etcdctl", "get", "--prefix", "--print-value-only", "").split()
+
+    host.until(lambda: values() == ["0", "0"])
+    for key in ("balance", "quorate/config", "quorate/7"):
+        host.engine("exec", "db", "etcdctl", "put", key, "500")
+    for step in ("ps", "stop", "down"):
+        host.compose(step, file=file)
+        before = [line.split()[:3] for line in state(host)]
+        assert members(host, file) == (3, 0)
+        called = host.quorate("doctor", "--compose", file)
+        assert called.code == 0 and "without the mark" in called.text, called
+        assert [line.split()[:3] for line in state(host)] == before
+    host.compose("up", "-d", "a", "b", file=file)
+    host.until(values)
+    assert values() == ["500"] * 3
+
+
+@pytest.mark.parametrize("signal", ["INT", "KILL"])
+def test_a_signal_at_any_step_of_a_start_leaves_nothing(host: Containers, signal: str) -> None:
+    services = etcd("abc", volumes=["/data", "new:/new"]) | {"job": service("true", depends_on=["a"])}
+    before, file = state(host), describe(host, "shop/compose.yaml", services, volumes={"new": {}})
+    for listing in ("network ls", "volume ls", "ps -a", "ps"):
+        script = f'"$@" & until {host.ENGINE} {listing} | grep -q shop; do kill -0 $!; done; kill -{signal} $!; wait'
+        host.run(["sh", "-ec", script, "sh", QUORATE, "run", "--compose", file])
+        if signal == "KILL":
+            host.until(lambda: state(host) == before, 60)
+        assert state(host) == before, listing
+
+
+@pytest.mark.parametrize("host", [Docker], indirect=True)
+def test_an_engine_on_another_host_is_reached_there_or_refused(host: Containers) -> None:
+    link = "ip netns add far; ip link add near type veth peer eth0 netns far; ip addr add 10.92.0.1/24 dev near"
+    link += "; ip -n far addr add 10.92.0.2/24 dev eth0; ip link set near up; ip -n far link set eth0 up"
+    host.run(["sh", "-ec", f"{link}; ip -n far link set lo up"])
+    far = ["ip", "netns", "exec", "far"]
+    host.serve(*far, "etcd")
+    host.serve("socat", "TCP-LISTEN:2375,bind=10.92.0.1,fork", f"UNIX-CONNECT:{host.dir}/docker.sock")
+    host.until(lambda: host.run([*far, "etcdctl", "get", "a"]))
+    remote = ["env", "DOCKER_HOST=tcp://10.92.0.1:2375"]
+    for engine, ports, said in [
+        ([], ["2379:2379"], "another network"),
+        (remote, ["127.0.0.1:2379:2379"], "to no other machine"),
+        (remote, [], "to no other machine"),
+        (remote, ["2379:2379"], "✓"),
+    ]:
+        file = describe(host, "shop/compose.yaml", etcd("a", ports=ports))
+        called = host.run([*far, *engine, QUORATE, "run", "--compose", file, "--time-limit=3s"], check=False)
+        assert said in called.text, called
+        assert json.loads(host.run([*far, "etcdctl", "get", "a", "-w=json"]).out)["header"]["revision"] == 1
+
+
 @pytest.mark.parametrize("host", [Docker], indirect=True)
 def test_no_file_gets_a_secret(host: Containers) -> None:
     secret = secrets.token_hex()

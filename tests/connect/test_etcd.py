@@ -120,7 +120,7 @@ def test_a_killed_run_is_cleaned_up_in_the_background_or_by_doctor(hosts):
         hosts.run(["sh", "-c", f"kill -{int(signal.SIGKILL)} {pid}"])
     hosts.until(lambda: keys(hosts) == ["other"], 60)
     etcdctl(hosts, "put", "quorate/1", "1")
-    assert hosts.quorate("doctor", "--connect", f"{USER}n2").code == 0
+    assert hosts.clean_up(f"{USER}n2").code == 0
     assert keys(hosts) == ["other"]
 
 

@@ -388,7 +388,7 @@ def test_doctor_removes_what_a_killed_run_has_left(kafka: Kafka) -> None:
     kafka.admin("create quorate-4711 1 1 1")
     kafka.hosts.until(lambda: kafka.admin("settled quorate-4711"))
     assert "quorate doctor --connect" in kafka.hosts.test(url("minimal")).text
-    doctor = kafka.hosts.quorate("doctor", "--connect", url("minimal", "n3"))
+    doctor = kafka.hosts.clean_up(url("minimal", "n3"))
     assert doctor.code == 0, doctor
     kafka.assert_clean()
 
@@ -480,7 +480,7 @@ def test_test_data_is_found_among_100_000_partitions() -> None:
     with Hosts(1) as hosts:
         hosts.start("n1", [sys.executable, hosts.write("crowded.py", CROWDED)])
         hosts.wait_for_port("n1", 9092)
-        first, second = (hosts.quorate("doctor", "--connect", "kafka://n1") for _ in range(2))
+        first, second = (hosts.quorate("doctor", "--force", "--connect", "kafka://n1") for _ in range(2))
         assert (first.code, second.code) == (0, 0), (first, second)
         assert "removed" in first.text.lower()
         assert "removed" not in second.text.lower()

@@ -163,7 +163,7 @@ class TestThreeMembers:
     def test_doctor_removes_what_a_killed_run_left(self, hosts: Hosts) -> None:
         command(hosts, url(hosts), "shop", {"insert": "quorate", "documents": [{"_id": 0}]})
         assert "quorate doctor" in hosts.test(url(hosts)).text
-        hosts.quorate("doctor", "--connect", url(hosts))
+        hosts.clean_up(url(hosts))
         assert collections(hosts) == []
 
     def test_linearizable_reads_hold_under_faults(self, hosts: Hosts) -> None:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from hosts import QUORATE, Called, Hosts, Run, installed, passes, until_shown
+from hosts import Called, Hosts, Run, installed, passes, until_shown
 
 PASSWORD = {"QUORATE_PASSWORD": "secret"}
 SMALL = ["--innodb-buffer-pool-size=32M"]
@@ -214,7 +214,7 @@ class TestMySql:
         mysql.sql("n1", "CREATE DATABASE quorate; CREATE TABLE shop.quorate_registers (k int PRIMARY KEY)")
         for url in ("mysql://tester@n2", "mysql://app@n2,n1/shop"):
             assert_refused(mysql.hosts.test(url, env=PASSWORD), "quorate doctor --connect")
-            mysql.hosts.run([QUORATE, "doctor", "--connect", url], env=PASSWORD)
+            mysql.hosts.clean_up(url, env=PASSWORD)
         assert_replica_follows(mysql)
 
     def test_a_member_of_a_group_is_only_written_to_while_it_is_online(self, mysql: Servers) -> None:

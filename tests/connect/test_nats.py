@@ -171,7 +171,7 @@ def test_refusals(cluster: Hosts, single: Hosts) -> None:
 def test_doctor_removes_the_bucket(cluster: Hosts) -> None:
     create(cluster, "KV_quorate", 3)
     assert "doctor" in refusal(cluster, URL)
-    called = cluster.quorate("doctor", "--connect", URL)
+    called = cluster.clean_up(URL)
     assert called.code == 0, called
     assert streams(cluster) == ["orders"]
 

@@ -244,7 +244,7 @@ def test_the_guarantee_follows_the_settings(cluster):
 def test_doctor_removes_the_table_through_a_standby(cluster):
     sql(cluster, f"SET ROLE app; {TABLE}", database="shop")
     assert_refused(cluster.test(ONE, env=LOGIN), "quorate doctor --connect")
-    called = cluster.quorate("doctor", "--connect", "postgresql://watcher@n2/shop", env=LOGIN)
+    called = cluster.clean_up("postgresql://watcher@n2/shop", env=LOGIN)
     assert called.code == 0, called
     assert all(is_clean(cluster, node) for node in cluster.nodes)
 

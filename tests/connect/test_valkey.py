@@ -203,7 +203,7 @@ def test_doctor_finds_leftovers_in_a_database_without_a_scan(hosts):
     cli(hosts, "n1", "-n", 3, stdin=f"{left}set other 1\nconfig resetstat\n")
     assert_guarantees(hosts.test(f"valkey://{WATCHER}n1"))
     assert_refused(hosts.test(f"valkey://{WATCHER}n1/3"), "doctor --connect")
-    done = hosts.quorate("doctor", "--connect", "redis://n2/3", env={"REDISCLI_AUTH": "root"})
+    done = hosts.clean_up("redis://n2/3", env={"REDISCLI_AUTH": "root"})
     assert done.code == 0, done
     assert "cmdstat_scan" not in cli(hosts, "n1", "info", "commandstats")
     assert cli(hosts, "n1", "-n", 3, "keys", "*") == "other"
@@ -356,7 +356,7 @@ def test_keys_are_removed_from_all_shards(cluster):
     cli(cluster, "n1", "-c", stdin="".join(f"set quorate:{number} 1\n" for number in range(300)))
     assert len(keys(cluster)) == 300
     assert_refused(cluster.test(f"redis://{APP}n4"), "doctor --connect")
-    done = cluster.quorate("doctor", "--connect", f"redis://{APP}n4")
+    done = cluster.clean_up(f"redis://{APP}n4")
     assert done.code == 0, done
 
 

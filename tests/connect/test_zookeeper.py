@@ -124,7 +124,7 @@ def test_refusals(cluster: Hosts) -> None:
 def test_doctor_removes_the_registers(cluster: Hosts) -> None:
     shell(cluster, "create /apps/shop/quorate-7 1")
     assert "doctor" in refusal(cluster, URL)
-    called = cluster.quorate("doctor", "--connect", URL)
+    called = cluster.clean_up(URL)
     assert called.code == 0, called
     assert is_clean(cluster)
 

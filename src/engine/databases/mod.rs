@@ -33,6 +33,7 @@ mod rabbitmq;
 mod redis;
 mod zookeeper;
 
+pub use self::common::files::system_of as system_of_file;
 pub use common::{Access, ModeNames, System, live, manifests, settings, settings_of};
 pub(crate) use common::{
     Compatible, Database, HelperKind, config_in_modes, files, given, internals, own,

@@ -127,6 +127,11 @@ impl Memory {
         self.limits.iter().copied().min_by_key(|limit| limit.room())
     }
 
+    /// The bytes that are left for this process and its children together.
+    pub(crate) fn shared_free(&self) -> Option<u64> {
+        self.limits.iter().filter(|limit| !limit.by.counts_reserved()).map(|limit| limit.free).min()
+    }
+
     /// The room under the limits that fail a single large allocation, which no watching can foresee.
     pub fn room_at_once(&self) -> Option<u64> {
         let sudden = self.limits.iter().filter(|limit| limit.by.counts_reserved());
@@ -156,6 +161,12 @@ pub fn limit_arenas() {
     let arenas = (most / 8 / ARENA).max(1).to_string();
     // If this fails, the process goes on as it is.
     let _ = Command::new(program).arg0(name).args(arguments).env(SETTING, arenas).exec();
+}
+
+/// The bytes of data that a process has written to, in memory or in swap.
+pub(crate) fn resident_of(process: u32) -> Option<u64> {
+    let status = super::os::kernel_file(format!("/proc/{process}/status"))?;
+    Some((field(&status, "RssAnon:")? + field(&status, "VmSwap:").unwrap_or(0)) << 10)
 }
 
 /// Reads a file of the kernel.

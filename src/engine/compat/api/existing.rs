@@ -224,6 +224,11 @@ pub(super) struct ForeignTestData(pub(super) &'static dyn TestData);
 impl inner::TestData for ForeignTestData {
     forward_test_data!();
 
+    /// The public trait has no marks, so its implementation decides what is its own.
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        self.0.exists(cluster, node)
+    }
+
     fn variants(&self) -> Vec<&'static inner::System> {
         self.0.variants().iter().copied().map(row_of).collect()
     }

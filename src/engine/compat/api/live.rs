@@ -94,5 +94,9 @@ pub fn measure(
 /// Removes the registers of a killed run, through the members that answer. Returns what contained them; `None` if there
 /// are none.
 pub fn remove_registers(existing: &Existing) -> Result<Option<&'static str>, LiveError> {
-    inner::remove_registers(&existing.to_inner())
+    // This function is an order, like `doctor --force`. Its callers may have created the registers without a run.
+    Ok(match inner::remove_registers(&existing.to_inner(), true)? {
+        Some(inner::Leftover::Removed(home)) => Some(home),
+        Some(inner::Leftover::Unmarked(_)) | None => None,
+    })
 }

@@ -39,8 +39,11 @@ pub(super) const DATABASE: Database = Database {
         started_with: |_, spec, _| Some(live::settings(spec)),
         reported_config,
         programs: &["org.apache.cassandra.service.CassandraDaemon", "scylla"],
+        launchers: Some(&["cassandra", "org.apache.cassandra.service.CassandraDaemon", "scylla"]),
         // It has no leader.
         failover: |_| None,
+        // It installs a security manager, which Java 18 refuses.
+        java: Some((11, 17)),
         ..System::new(&live::Cassandra)
     }],
     releases: &[product(

@@ -88,6 +88,10 @@ pub struct System {
     pub(crate) units: fn(Option<&View>) -> Option<String>,
     /// The programs or main classes by which its containers are recognised.
     pub(crate) programs: &'static [&'static str],
+    /// The commands that start a node or a helper, without `.sh`, if they differ from `programs`.
+    pub(crate) launchers: Option<&'static [&'static str]>,
+    /// The oldest and the newest major version of Java on which it runs; `None` if any will do.
+    pub(crate) java: Option<(u32, u32)>,
     /// The other processes that may elect its leader.
     pub(crate) helpers: &'static [HelperKind],
     /// How long a cluster that has reported this takes to replace its leader. `None` if it has no leader, or nothing
@@ -150,6 +154,8 @@ impl System {
             has_deletes: false,
             units: |_| None,
             programs: &[],
+            launchers: None,
+            java: None,
             helpers: &[],
             failover: |_| Some(ASSUMED_FAILOVER),
             has_levels: false,

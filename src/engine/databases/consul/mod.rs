@@ -16,6 +16,7 @@ pub(super) const DATABASE: Database = Database {
         test_data: Some(&live::Consul),
         under_load: UnderLoad::USUAL,
         programs: &["consul"],
+        launchers: Some(&["consul agent"]),
         // The longest election timeout with the default `raft_multiplier`.
         failover: |_| Some(10 * SECOND),
         has_deletes: true,

@@ -12,6 +12,7 @@ pub(super) const DATABASE: Database = Database {
         lifecycle: Some(&live::HBase),
         relies_on: &[("put", FENCING)],
         has_deletes: true,
+        java: Some(super::live::hadoop::JAVA_VERSIONS),
         ..System::new(&live::HBase)
     }],
     ..Database::BASE

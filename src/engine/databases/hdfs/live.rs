@@ -2,7 +2,6 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -100,7 +99,7 @@ impl Guarantees for Hdfs {
 
 impl Lifecycle for Hdfs {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
-        services(cluster, node, start, &FACTS.home().join("lib"))
+        services(cluster, node, start)
     }
 
     /// A node is ready once the active namenode knows all datanodes.
@@ -158,7 +157,7 @@ impl Clients for Hdfs {
 }
 
 /// Every node is a datanode, a namenode, a member of the journal and a ZooKeeper server.
-fn services(cluster: &Cluster, node: NodeId, start: Start, lib: &Path) -> io::Result<Vec<Service>> {
+fn services(cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
     let own = cluster.node(node);
     let at = |port| own.at(port).to_string();
     let path = |name| own.file(name).display().to_string();
@@ -224,7 +223,7 @@ fn services(cluster: &Cluster, node: NodeId, start: Start, lib: &Path) -> io::Re
     configure(own, &[("core-site.xml", &core), ("hdfs-site.xml", &hdfs)])?;
     let program = |name, script, class: &str| {
         let class = format!("org.apache.hadoop.hdfs.{class}");
-        Service { name, command: java(own, lib, script, &class, None) }
+        Service { name, command: java(own, &FACTS, script, &class, None) }
     };
     let (mut prepare, elect) = if node == 0 { (FORMAT, ELECT) } else { (COPY, AGAIN) };
     if start == Start::Wiped {
@@ -232,7 +231,7 @@ fn services(cluster: &Cluster, node: NodeId, start: Start, lib: &Path) -> io::Re
     }
     let servers: Vec<NodeId> = cluster.ids().collect();
     Ok(vec![
-        zookeeper(cluster, node, &servers, lib)?,
+        zookeeper(cluster, node, &servers, &FACTS)?,
         program("journal", ONCE, "qjournal.server.JournalNode"),
         program("namenode", prepare, "server.namenode.NameNode"),
         program("failover", elect, "tools.DFSZKFailoverController"),

@@ -31,6 +31,7 @@ pub(super) const DATABASE: Database = Database {
             Some(live::Replication::new(modes, spec, n.into()).replicas as u16)
         },
         programs: &["kafka.Kafka"],
+        launchers: Some(&["kafka.Kafka", "kafka-server-start", "start-kafka"]),
         // The default `broker.session.timeout.ms`, which only controllers know, and an election among those.
         failover: |_| Some(12 * SECOND),
         helpers: &[
@@ -47,6 +48,7 @@ pub(super) const DATABASE: Database = Database {
                 is_same_program: true,
             },
         ],
+        java: Some((17, u32::MAX)),
         ..System::new(&live::Kafka)
     }],
     releases: &[product(

@@ -31,6 +31,12 @@ pub(super) const DATABASE: Database = Database {
             units,
             started_with,
             programs: &["redis-server", "valkey-server"],
+            launchers: Some(&[
+                "redis-server",
+                "redis-sentinel",
+                "valkey-server",
+                "valkey-sentinel",
+            ]),
             helpers: &[HelperKind {
                 what: "Sentinels on other hosts",
                 words: &["[sentinel]", "--sentinel", "redis-sentinel", "valkey-sentinel"],

@@ -25,6 +25,11 @@ pub(super) const DATABASE: Database = Database {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         programs: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
+        launchers: Some(&[
+            "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+            "zkServer",
+            "zookeeper-server-start",
+        ]),
         // `syncLimit` times `tickTime` in its sample configuration.
         failover: |_| Some(10 * SECOND),
         has_deletes: true,

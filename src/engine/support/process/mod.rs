@@ -4,6 +4,7 @@
 //! which pauses and kills all its descendants, too.
 
 mod crash;
+mod out_of_memory;
 mod supervisor;
 mod table;
 
@@ -177,6 +178,12 @@ impl Process {
     /// Why it has crashed, as far as its log or its exit status tells.
     pub(crate) fn crash(&self, status: &str) -> Option<Crash> {
         Crash::of(&last_bytes(&self.log, self.log_start, CRASH_BYTES).unwrap_or_default(), status)
+    }
+
+    /// How much memory it held, as a clause, if its supervisor has stopped it for that.
+    pub(crate) fn memory_at_stop(&self) -> Option<String> {
+        let log = last_bytes(&self.log, self.log_start, LAST_BYTES).ok()?;
+        log.lines().find_map(|line| line.strip_prefix(out_of_memory::LOGGED)).map(str::to_owned)
     }
 
     /// The end of an error message: its log, with the last lines.

@@ -5,7 +5,7 @@
 //! supervisor itself is killed, [`end_orphans`](super::end_orphans) finds them by a mark.
 //! Without Linux, it only reaches the processes that are still below the program, or in its process group.
 
-use std::io;
+use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -98,6 +98,12 @@ pub fn supervise(
         group = Pid::from_raw(id as i32).filter(|_| !adopts);
         let has_lost_parent = tokio::select! {
             code = end_of(id, &mut children) => return Ok(code),
+            line = super::out_of_memory::wait() => {
+                // After its end, so that this is the last line of its log.
+                end_all();
+                let _ = writeln!(io::stderr(), "\n{line}");
+                false
+            }
             has_lost_parent = orders.end() => has_lost_parent,
         };
         if has_lost_parent {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_checker::Cancel;
 
 use crate::databases::live::NotFound;
-use crate::support::process::Process;
+use crate::support::process::{Crash, Process};
 
 /// Why a live world cannot continue.
 #[derive(Debug, thiserror::Error)]
@@ -86,7 +86,7 @@ pub enum LiveError {
     /// A cluster that already runs has registers that are not of this run.
     #[error(
         "the cluster already has {home}: another run uses it, or was killed; expected none. \
-         `quorate doctor --connect {}` deletes whatever has that name",
+         `quorate doctor --connect {}` removes what a run has left",
         crate::support::escape::shell_word(.url)
     )]
     Occupied {
@@ -116,6 +116,11 @@ impl LiveError {
     }
 
     pub(super) fn ended(node: &str, how: &str, process: &Process) -> Self {
+        if let Some(held) = process.memory_at_stop() {
+            // As a crash, it has the same identifier in every night, whatever its size was.
+            let crash = Crash { message: "out of memory".to_owned(), frame: String::new() };
+            return Self::node(node, format!("was stopped ({held}) {crash}"), Some(process));
+        }
         let crash = process.crash(how).map(|crash| format!(" {crash}")).unwrap_or_default();
         Self::node(node, format!("exited unexpectedly ({how}){crash}"), Some(process))
     }

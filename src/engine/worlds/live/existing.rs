@@ -16,7 +16,7 @@ pub use identities::check_nodes_exist;
 pub use located::{Found, PodFault, Search, current_context};
 pub use measure::NodeLatencies;
 pub use measure::measure;
-pub use reach::remove_registers;
+pub use reach::{Leftover, remove_registers};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -220,6 +220,11 @@ impl ExistingNodes {
         let create = |node| test_data.create(&self.cluster, node);
         let max_wait = live.start_timeout().min(CHANGE);
         repeat(max_wait, || from_any(&self.requests, &self.cluster, &create))?;
+        // The run and its watchdog know what is theirs, so a login that may not set the mark can still test.
+        let mark = |node| test_data.mark(&self.cluster, node);
+        if let Err(error) = from_any(&self.requests, &self.cluster, &mark) {
+            tracing::info!(?error, "the test data has no mark, so `doctor` would need --force");
+        }
         let read_back = |node| test_data.replication(&self.cluster, node);
         if let Some(replication) =
             repeat(max_wait, || from_any(&self.requests, &self.cluster, &read_back))?

@@ -45,7 +45,7 @@ use std::time::{Duration, Instant};
 pub use clients::Clients;
 pub use error::LiveError;
 pub use existing::{
-    Found, PodFault, Search, check_nodes_exist, current_context, discover, measure,
+    Found, Leftover, PodFault, Search, check_nodes_exist, current_context, discover, measure,
     remove_registers,
 };
 pub use existing::{Members, NodeLatencies};

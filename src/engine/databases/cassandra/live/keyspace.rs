@@ -11,7 +11,7 @@ use super::level::Level;
 use super::replicas::{Replicas, has_simple_strategy};
 use super::session::Session;
 use crate::cluster::spec::ClusterSpec;
-use crate::databases::live::Cluster;
+use crate::databases::live::{Cluster, MARK};
 use crate::model::protocol::NodeId;
 
 pub(super) const NAME: &str = "quorate";
@@ -39,6 +39,16 @@ pub(super) async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Session>
 pub(super) async fn find(cluster: &Cluster, node: NodeId) -> io::Result<Option<Keyspace>> {
     let what = format!("* FROM system_schema.keyspaces WHERE keyspace_name = '{NAME}'");
     Ok(open(cluster, node).await?.select(&what).await??.pop())
+}
+
+/// Whether a run has created all tables of the keyspace.
+pub(super) async fn is_marked(cluster: &Cluster, node: NodeId) -> io::Result<bool> {
+    let what =
+        format!("table_name, comment FROM system_schema.tables WHERE keyspace_name = '{NAME}'");
+    let mut tables: Vec<serde_json::Value> = open(cluster, node).await?.select(&what).await??;
+    // A user cannot put `$` into a name, so such a table is the server's own.
+    tables.retain(|table| !table["table_name"].to_string().contains('$'));
+    Ok(!tables.is_empty() && tables.iter().all(|table| table["comment"] == MARK))
 }
 
 fn keyspace_statement(replicas: &Replicas) -> String {
@@ -124,7 +134,7 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId, max_wait: Duration) 
     // `absent` is never written.
     let table = format!(
         "CREATE TABLE IF NOT EXISTS {table} (k bigint PRIMARY KEY, v bigint, absent int{}) \
-         WITH speculative_retry = '50ms'{options}{}",
+         WITH comment = '{MARK}' AND speculative_retry = '50ms'{options}{}",
         if spec.clients.value_size == 0 { "" } else { ", payload blob" },
         if keeps_snapshots(spec) { "" } else { " AND allow_auto_snapshot = false" }
     );

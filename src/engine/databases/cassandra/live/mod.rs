@@ -262,6 +262,10 @@ impl TestData for Cassandra {
         guarantee::unsynced(modes, spec).is_some()
     }
 
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        request(cluster, |cluster| async move { keyspace::is_marked(&cluster, node).await })
+    }
+
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         request(cluster, |cluster| async move { keyspace::remove(&cluster, node).await })
     }

@@ -66,7 +66,7 @@ pub(super) const NEW_MEMBER: &str = "new-member";
 /// Java with the archives of Cassandra, and with the configuration of a node.
 pub(super) fn java(cluster: &Cluster, node: NodeId) -> Command {
     let lib = cluster.build(&super::FACTS).unwrap_or_else(|| super::FACTS.home().join("lib"));
-    let mut command = Command::new("java");
+    let mut command = Command::new(super::FACTS.java());
     for package in OPENED {
         command.arg("--add-opens").arg(format!("java.base/{package}=ALL-UNNAMED"));
     }

@@ -69,7 +69,7 @@ fn recognise(file: File<'_>) -> Result<Option<Evidence<'_>>, String> {
 }
 
 /// The system to which a file belongs, if it is one of the databases' own.
-pub(crate) fn system_of(path: &str, text: &str) -> Option<&'static str> {
+pub fn system_of(path: &str, text: &str) -> Option<&'static str> {
     Some(recognise(File::new(path, &file::without_colours(text))).ok()??.0.system)
 }
 

@@ -55,6 +55,14 @@ pub trait TestData: Sync {
         Box::pin(std::future::ready(Ok(())))
     }
 
+    /// Marks it as the data of a run, with [`MARK`] or [`MARK_KEY`]. By default, creating it does.
+    fn mark(&self, _cluster: &Arc<Cluster>, _node: NodeId) -> Pending<Result<(), String>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// Whether it has that mark. Its name alone does not show that it is not the user's.
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>>;
+
     /// How it is replicated, as a phrase from what the cluster reports; `None` if every member has all data. Fails unless
     /// that is what the run assumes.
     fn replication(
@@ -84,6 +92,11 @@ pub trait TestData: Sync {
     /// Removes it.
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>>;
 }
+
+/// The comment or the value that marks test data. Later releases look for it, so it must not change.
+pub(crate) const MARK: &str = "test data of Quorate";
+/// The register that marks test data in a store without comments. No client uses it.
+pub(crate) const MARK_KEY: crate::model::protocol::Key = 4_040_404_040;
 
 /// A cluster that already runs.
 #[derive(Debug, Clone)]

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::facts::{Program, SystemInfo};
+use super::java::JAVA;
 use super::release::Release;
 use crate::support::text::warn_once;
 
@@ -60,14 +61,13 @@ pub enum NotFound {
 impl SystemInfo {
     /// Checks whether the system is installed, and in which version.
     pub fn find(&self) -> Result<Found, NotFound> {
-        let missing = self.programs.iter().find(|program| program.path().is_none());
-        if let Some(program) = missing {
+        if let Some(program) = self.missing_programs().next() {
             if let Some(found) = Release::usual(self.name).and_then(|release| release.find().ok()) {
                 return Ok(found);
             }
             return Err(NotFound::Missing {
                 system: self.name,
-                program: program.name,
+                program: if program.name == JAVA { "Java 17" } else { program.name },
                 install: self.how_to_install(),
             });
         }
@@ -85,6 +85,13 @@ impl SystemInfo {
         let asked = asked.into_iter().find(|program| !program.version.is_empty());
         let version = asked.map_or_else(|| Ok(String::new()), version)?;
         Ok(self.accept(version))
+    }
+
+    pub(super) fn missing_programs(&self) -> impl Iterator<Item = &Program> {
+        self.programs.iter().filter(|program| match program.name {
+            JAVA => self.fitting_java().is_none(),
+            _ => program.path().is_none(),
+        })
     }
 
     /// Accepts a version, with a warning if it is older than those that Quorate is tested with.
@@ -109,8 +116,20 @@ impl SystemInfo {
 impl Program {
     /// The path of the program, if it exists.
     pub fn path(&self) -> Option<PathBuf> {
-        path(self.name)
+        path(self.name).or_else(|| of_newest_version(Path::new(self.name)))
     }
+}
+
+/// For a path such as `/usr/lib/postgresql/15/bin/postgres`, the same file of the newest major version that has it.
+fn of_newest_version(usual: &Path) -> Option<PathBuf> {
+    let major = |folder: &Path| folder.file_name()?.to_str()?.parse::<u32>().ok();
+    let folder = usual.ancestors().find(|folder| major(folder).is_some())?;
+    let inside = usual.strip_prefix(folder).ok()?;
+    let siblings = std::fs::read_dir(folder.parent()?).ok()?.flatten().map(|entry| entry.path());
+    let newest = siblings
+        .filter(|sibling| sibling.join(inside).is_file())
+        .max_by_key(|sibling| major(sibling))?;
+    Some(newest.join(inside))
 }
 
 /// The path of a program, if it exists.
@@ -136,8 +155,9 @@ fn find(name: &OsStr, dirs: &OsStr) -> Option<PathBuf> {
 
 /// Runs a program to get its version.
 fn version(program: &Program) -> Result<String, NotFound> {
+    let of_package = program.path().filter(|_| program.name.starts_with('/'));
     version_of(
-        only_for_root(program.name).unwrap_or_else(|| program.name.into()).as_ref(),
+        only_for_root(program.name).or(of_package).unwrap_or_else(|| program.name.into()).as_ref(),
         program.version,
     )
 }
@@ -179,6 +199,19 @@ mod tests {
         assert_eq!(number("3.x"), None);
         assert_eq!(number("2024"), None);
         assert_eq!(number("jemalloc"), None);
+    }
+
+    #[test]
+    fn the_newest_version_with_a_server_stands_in_for_the_usual_one() {
+        let dir = tempfile::tempdir().unwrap();
+        for (version, program) in [("9", "server"), ("16", "server"), ("18", "client")] {
+            std::fs::create_dir(dir.path().join(version)).unwrap();
+            std::fs::write(dir.path().join(version).join(program), "").unwrap();
+        }
+        assert_eq!(
+            of_newest_version(&dir.path().join("15/server")),
+            Some(dir.path().join("16/server"))
+        );
     }
 
     #[test]

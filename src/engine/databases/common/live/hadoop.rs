@@ -1,10 +1,9 @@
 //! What HDFS and HBase share: configuration files, and Java programs without their wrapper scripts.
 
 use std::io;
-use std::path::Path;
 use std::process::Command;
 
-use super::{Cluster, Member, Service};
+use super::{Cluster, Member, Service, SystemInfo};
 use crate::model::protocol::NodeId;
 
 pub(crate) const ZOOKEEPER: u16 = 2181;
@@ -23,6 +22,8 @@ const JAVA: [&str; 6] = [
     "-XX:-UsePerfData",
     "-Dzookeeper.jmx.log4j.disable=true",
 ];
+/// Hadoop calls `Subject.getSubject`, which fails since Java 23.
+pub(crate) const JAVA_VERSIONS: (u32, u32) = (11, 22);
 /// The packages of `java.base` whose internals HBase uses.
 const OPENED: [&str; 10] = [
     "java.io",
@@ -64,16 +65,17 @@ pub(crate) fn configure(own: &Member, files: &[(&str, &[Setting<'_>])]) -> io::R
     Ok(())
 }
 
-/// A command that runs a class with the Java archives in `lib`. The shell script gets the command as its arguments.
+/// A command that runs a class with the Java archives of a system. The shell script gets the command as its arguments.
 pub(crate) fn java(
     own: &Member,
-    lib: &Path,
+    facts: &SystemInfo,
     script: &str,
     class: &str,
     argument: Option<&str>,
 ) -> Command {
     let mut command = Command::new("sh");
-    command.args(["-c", script, "sh", "java"]).args(JAVA);
+    command.args(["-c", script, "sh"]).arg(facts.java()).args(JAVA);
+    let lib = facts.home().join("lib");
     for package in OPENED {
         command.arg("--add-opens").arg(format!("java.base/{package}=ALL-UNNAMED"));
     }
@@ -87,7 +89,7 @@ pub(crate) fn zookeeper(
     cluster: &Cluster,
     node: NodeId,
     servers: &[NodeId],
-    lib: &Path,
+    facts: &SystemInfo,
 ) -> io::Result<Service> {
     let own = cluster.node(node);
     let mut settings = format!(
@@ -105,5 +107,5 @@ pub(crate) fn zookeeper(
     }
     let file = own.write("conf/zoo.cfg", &settings)?.display().to_string();
     let class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-    Ok(Service { name: "zookeeper", command: java(own, lib, ONCE, class, Some(&file)) })
+    Ok(Service { name: "zookeeper", command: java(own, facts, ONCE, class, Some(&file)) })
 }

@@ -4,16 +4,18 @@ use std::env;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use super::facts::{Program, SystemInfo, apt_get};
+use quorate_checker::Cancel;
+
+use super::facts::{Program, SystemInfo};
 use super::find::{Found, NotFound};
 use super::release::Release;
+use super::tools::{GO, Tools};
+use super::{apt, java};
 
 /// The packages that networks of nodes need.
 const NETWORK: [(&str, &str); 2] = [("ip", "iproute2"), ("nft", "nftables")];
-/// Debian asks this script whether an installed service may start.
-const POLICY: &str = "/usr/sbin/policy-rc.d";
 
 /// A download from a package registry, which works offline afterwards.
 #[derive(Debug)]
@@ -81,65 +83,71 @@ impl SystemInfo {
 
     /// Installs what is missing of the system and of the tools that run its nodes. Tools print to the standard error.
     pub fn install(&self) -> Result<Found, InstallError> {
-        let mut missing: Vec<&str> = NETWORK
-            .into_iter()
-            .filter_map(|(program, package)| {
-                super::find::path(program).is_none().then_some(package)
-            })
-            .collect();
-        if self.programs.iter().any(|program| program.path().is_none()) {
-            missing.extend(self.packages);
+        self.install_until(Cancel::NEVER)
+    }
+
+    /// Like [`Self::install`]. A stop leaves no partial download.
+    #[doc(hidden)]
+    pub fn install_until(&self, cancel: Cancel) -> Result<Found, InstallError> {
+        let release = Release::usual(self.name).filter(|_| self.find().is_err());
+        let download = self
+            .download
+            .as_ref()
+            .filter(|_| !self.home().exists() && self.installed_program().is_none());
+        let source = download.map(|download| &download.source);
+        if let Some(Source::Go(_)) = source {
+            GO.find(self.name)?;
         }
-        if !missing.is_empty() {
-            self.install_packages(&missing)?;
+        if let Some(release) = &release {
+            release.download(cancel)?;
         }
-        if let Some(release) = Release::usual(self.name).filter(|_| self.find().is_err()) {
-            let failed =
-                |error| InstallError::Io { system: self.name, error: io::Error::other(error) };
-            release.install().map_err(failed)?;
+        let mut packages = self.java_packages(matches!(source, Some(Source::Maven(_))));
+        packages.extend(
+            NETWORK
+                .iter()
+                .filter(|(program, _)| super::find::path(program).is_none())
+                .map(|(_, package)| package),
+        );
+        if self.missing_programs().any(|program| program.name != java::JAVA) {
+            // The machine may have a Java that fits, but not Debian's package of it.
+            packages.extend(self.packages.iter().filter(|package| **package != java::PACKAGE));
         }
-        if let Some(download) = &self.download
-            && !self.home().exists()
-            && self.installed_program().is_none()
-        {
-            self.download(&download.source)?;
+        packages.sort_unstable();
+        packages.dedup();
+        apt::install(self.name, &packages, cancel)?;
+        if let Some(source) = source {
+            self.download(source, &Tools::new(self.name, cancel)?)?;
         }
         Ok(self.find()?)
     }
 
-    fn install_packages(&self, packages: &[&str]) -> Result<(), InstallError> {
-        if !rustix::process::geteuid().is_root() {
-            let install = apt_get(packages);
-            return Err(InstallError::NotRoot { system: self.name, install });
+    /// The packages that this machine lacks to run the system's archives, and perhaps to download them.
+    pub(super) fn java_packages(&self, downloads: bool) -> Vec<&'static str> {
+        let mut packages = Vec::new();
+        if self.missing_programs().any(|program| program.name == java::JAVA) {
+            // The default version is either not installed, or does not fit.
+            let needs_17 =
+                self.packages.contains(&java::PACKAGE) || super::find::path(java::JAVA).is_some();
+            packages.push(if needs_17 { java::PACKAGE } else { "default-jre-headless" });
         }
-        // Only the harness may start servers.
-        let policy = Path::new(POLICY);
-        let is_ours = !policy.exists() && fs::write(policy, "#!/bin/sh\nexit 101\n").is_ok();
-        if is_ours {
-            self.run(Command::new("chmod").arg("+x").arg(policy))?;
+        if downloads && super::find::path("mvn").is_none() {
+            packages.push("maven");
         }
-        // The lists of a new machine are empty. An old list may still do.
-        let _ = self.run(Command::new("apt-get").args(["update", "--quiet"]));
-        let mut apt_get = Command::new("apt-get");
-        apt_get.args(["install", "--yes", "--quiet", "--no-install-recommends"]).args(packages);
-        let installed = self.run(apt_get.env("DEBIAN_FRONTEND", "noninteractive"));
-        if is_ours {
-            let _ = fs::remove_file(policy);
-        }
-        installed
+        packages
     }
 
     /// Downloads into a folder of its own, which gets its final name once it is complete.
-    fn download(&self, source: &Source) -> Result<(), InstallError> {
+    fn download(&self, source: &Source, tools: &Tools) -> Result<(), InstallError> {
         let home = self.home();
-        let partial = home.with_file_name(format!("{}.partial", self.name));
-        let cannot = |error| InstallError::Io { system: self.name, error };
-        if partial.exists() {
-            fs::remove_dir_all(&partial).map_err(cannot)?;
+        // Another process may have installed it while this one waited.
+        if home.exists() {
+            return Ok(());
         }
-        fs::create_dir_all(&partial).map_err(cannot)?;
+        let partial = tools.scratch().join(self.name);
+        let cannot = |error| tools.error(error);
+        fs::create_dir(&partial).map_err(cannot)?;
         match source {
-            Source::Maven(artifacts) => fetch_archives(self.name, artifacts, &partial)?,
+            Source::Maven(artifacts) => fetch_archives(tools, artifacts, &partial)?,
             Source::Go(files) => {
                 for (name, text) in *files {
                     let path = partial.join(name);
@@ -149,25 +157,21 @@ impl SystemInfo {
                 let mut build = Command::new("go");
                 build.args(["build", "-trimpath", "-ldflags", "-s -w"]);
                 if files.iter().any(|(name, _)| *name == "main.go") {
-                    self.run(Command::new("go").args(["get", "."]).current_dir(&partial))?;
+                    tools.run(Command::new("go").args(["get", "."]).current_dir(&partial))?;
                     build.args(["-o", "server", "."]);
                 } else {
                     // `go get` would upgrade the tool.
                     build.args(["-mod=mod", "-o", "bin/", "tool"]);
                 }
-                self.run(build.current_dir(&partial))?;
+                tools.run(build.current_dir(&partial))?;
             }
             Source::Python(package) => {
                 let mut pip = Command::new("python3");
                 pip.args(["-m", "pip", "install", "--quiet", "--no-deps", "--target", "."]);
-                self.run(pip.arg(package).current_dir(&partial))?;
+                tools.run(pip.arg(package).current_dir(&partial))?;
             }
         }
         fs::rename(&partial, &home).map_err(cannot)
-    }
-
-    fn run(&self, tool: &mut Command) -> Result<(), InstallError> {
-        run(self.name, tool)
     }
 }
 
@@ -180,31 +184,17 @@ pub(crate) fn folder() -> PathBuf {
     std::path::absolute(&folder).unwrap_or(folder)
 }
 
-/// Runs a tool, whose output goes to the standard error.
-pub(crate) fn run(system: &'static str, tool: &mut Command) -> Result<(), InstallError> {
-    let ended = tool.stdin(Stdio::null()).stdout(io::stderr()).status();
-    let how = match ended {
-        Ok(status) if status.success() => return Ok(()),
-        Ok(status) => format!("ended with {status}"),
-        Err(error) => format!("does not start: {error}"),
-    };
-    let words = std::iter::once(tool.get_program()).chain(tool.get_args());
-    let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
-    Err(InstallError::Failed { system, command: words.join(" "), how })
-}
-
 /// Downloads Java archives with their dependencies into the folder `lib` of a directory.
-pub(crate) fn fetch_archives(
-    system: &'static str,
+pub(super) fn fetch_archives(
+    tools: &Tools,
     artifacts: &[&str],
     dir: &Path,
 ) -> Result<(), InstallError> {
-    fs::write(dir.join("pom.xml"), pom(artifacts))
-        .map_err(|error| InstallError::Io { system, error })?;
+    fs::write(dir.join("pom.xml"), pom(artifacts)).map_err(|error| tools.error(error))?;
     let mut maven = Command::new("mvn");
     maven.args(["--batch-mode", "--quiet", "dependency:copy-dependencies"]);
     maven.args(["-DoutputDirectory=lib", "-DincludeScope=runtime"]);
-    run(system, maven.current_dir(dir))
+    tools.run(maven.current_dir(dir))
 }
 
 /// A project of Maven that only has dependencies.

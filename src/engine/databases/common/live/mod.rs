@@ -5,6 +5,7 @@
 //! The system's table of [errors](SystemInfo::errors) decides whether an error means fail or info. An error that is not in
 //! the table has an unknown outcome: info.
 
+mod apt;
 pub(crate) mod capabilities;
 pub mod client;
 mod commands;
@@ -14,18 +15,20 @@ pub(crate) mod facts;
 pub(crate) mod find;
 pub(crate) mod hadoop;
 pub(crate) mod install;
+mod java;
 mod load;
 pub(crate) mod padding;
 mod real;
 pub mod release;
 pub(crate) mod scram;
 pub(crate) mod sql;
+mod tools;
 pub mod url;
 
 pub use super::row::System;
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
-pub(crate) use existing::{ADDRESS, DELETE, EXISTS, QUERIES, READY, TestData};
+pub(crate) use existing::{ADDRESS, DELETE, EXISTS, MARK, MARK_KEY, QUERIES, READY, TestData};
 pub use existing::{Address, COMMANDS, PASSWORD, PASSWORD_FILE, VERIFY};
 pub use existing::{Existing, commands_of};
 pub use facts::{IsolationMode, Mode, Program, Setting, SystemInfo};

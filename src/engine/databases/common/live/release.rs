@@ -6,9 +6,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use quorate_checker::Cancel;
+
 use super::find::{self, Found, NotFound};
 use super::install::{self, InstallError};
-use super::{RealCluster, SystemInfo};
+use super::tools::{CONDA, GO, Tools};
+use super::{RealCluster, SystemInfo, apt, named};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::DATABASES;
 use crate::support::wording::list;
@@ -141,12 +144,13 @@ impl Release {
     }
 
     fn build(&self) -> Result<Build, BuildError> {
-        let is_complete = self.home().join(COMPLETE).exists();
-        Build::within(&self.home(), self.product.server).filter(|_| is_complete).ok_or_else(|| {
-            BuildError::Unknown(format!(
-                "{self} is not installed; install it with `quorate systems install {self}`"
-            ))
-        })
+        Build::within(&self.home(), self.product.server).filter(|_| self.is_complete()).ok_or_else(
+            || {
+                BuildError::Unknown(format!(
+                    "{self} is not installed; install it with `quorate systems install {self}`"
+                ))
+            },
+        )
     }
 
     /// The installed version.
@@ -156,24 +160,50 @@ impl Release {
 
     /// Installs it, unless it is there. Tools print to the standard error.
     pub fn install(&self) -> Result<Found, BuildError> {
-        let (name, version, home) = (self.product.name, &self.version, self.home());
-        if home.join(COMPLETE).exists() {
-            return self.find();
+        self.install_until(Cancel::NEVER)
+    }
+
+    /// Like [`Self::install`]. A stop leaves no partial download.
+    #[doc(hidden)]
+    pub fn install_until(&self, cancel: Cancel) -> Result<Found, BuildError> {
+        if let (Registry::Maven(..), Some(system)) =
+            (&self.product.registry, self.system().and_then(named))
+        {
+            apt::install(
+                self.product.name,
+                &system.facts().java_packages(!self.is_complete()),
+                cancel,
+            )?;
         }
-        let cannot = |error| InstallError::Io { system: name, error };
+        self.download(cancel)?;
+        self.find()
+    }
+
+    fn is_complete(&self) -> bool {
+        self.home().join(COMPLETE).exists()
+    }
+
+    pub(super) fn download(&self, cancel: Cancel) -> Result<(), InstallError> {
+        if self.is_complete() {
+            return Ok(());
+        }
+        let tools = Tools::new(self.product.name, cancel)?;
+        // Another process may have installed it while this one waited.
+        if self.is_complete() {
+            return Ok(());
+        }
+        self.fill_home(&tools).inspect_err(|_| _ = fs::remove_dir_all(self.home()))
+    }
+
+    fn fill_home(&self, tools: &Tools) -> Result<(), InstallError> {
+        let (name, version, home) = (self.product.name, &self.version, self.home());
+        let cannot = |error| tools.error(error);
         if home.exists() {
             fs::remove_dir_all(&home).map_err(cannot)?;
         }
-        fs::create_dir_all(install::folder()).map_err(cannot)?;
         match self.product.registry {
             Registry::Conda(packages) => {
-                let tool = ["micromamba", "mamba", "conda"].into_iter().find_map(find::path);
-                let missing = || {
-                    format!(
-                        "{self} comes from conda-forge; expected micromamba, mamba or conda on the PATH"
-                    )
-                };
-                let mut conda = Command::new(tool.ok_or_else(|| BuildError::Unknown(missing()))?);
+                let mut conda = Command::new(CONDA.find(name)?);
                 conda.args([
                     "create",
                     "--yes",
@@ -188,7 +218,7 @@ impl Release {
                     .arg("--prefix")
                     .arg(&home)
                     .args(packages.iter().map(|package| format!("{package}{version}")));
-                install::run(name, &mut conda)?;
+                tools.run(&mut conda)?;
             }
             Registry::Go(module) => {
                 let ServerFile::Program(program, _) = self.product.server else {
@@ -200,7 +230,7 @@ impl Release {
                 let version =
                     if version.is_empty() { "latest".to_owned() } else { format!("v{version}") };
                 let go = |arguments: &[&str]| {
-                    install::run(name, Command::new("go").args(arguments).current_dir(&home))
+                    tools.run(Command::new(GO.find(name)?).args(arguments).current_dir(&home))
                 };
                 go(&["get", "-tool", &format!("{module}@{version}")])?;
                 go(&[
@@ -217,11 +247,10 @@ impl Release {
             Registry::Maven(artifact, others) => {
                 fs::create_dir(&home).map_err(cannot)?;
                 let own = format!("{artifact}:{version}");
-                install::fetch_archives(name, &[&[own.as_str()], others].concat(), &home)?;
+                install::fetch_archives(tools, &[&[own.as_str()], others].concat(), &home)?;
             }
         }
-        fs::write(home.join(COMPLETE), "").map_err(cannot)?;
-        self.find()
+        fs::write(home.join(COMPLETE), "").map_err(cannot)
     }
 }
 

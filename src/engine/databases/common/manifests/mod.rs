@@ -34,6 +34,7 @@ use self::pods::Pods;
 use self::process::Process;
 use self::repository::{Repository, closest, extension, file_name};
 pub use self::services::Services;
+pub(crate) use self::signs::server_of_image;
 use self::storage::{Directory, Storage};
 use self::tree::Tree;
 use crate::cluster::{Dataset, Deployment, Otherwise, Platform, Risk, RiskKind, Source, Unknown};

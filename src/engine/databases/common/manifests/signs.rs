@@ -96,7 +96,7 @@ pub(super) fn server(name: &str) -> Option<&'static str> {
     product(name).filter(|_| parts(name).all(|part| product(part).is_some() || has(NEUTRAL, part)))
 }
 
-pub(super) fn server_of_image(image: &str) -> Option<&'static str> {
+pub(crate) fn server_of_image(image: &str) -> Option<&'static str> {
     server(file_name(image).split([':', '@']).next()?)
 }
 

@@ -61,6 +61,10 @@ impl TestData for Tcp {
         at_once(Ok(false))
     }
 
+    fn is_marked(&self, _: &Arc<Cluster>, _: NodeId) -> Pending<Result<bool, String>> {
+        at_once(Ok(false))
+    }
+
     fn remove(&self, _: &Arc<Cluster>, _: NodeId) -> Pending<Result<(), String>> {
         at_once(Ok(()))
     }

@@ -20,7 +20,9 @@ use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::padding::padded;
-use crate::databases::live::{Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData};
+use crate::databases::live::{
+    Cluster, Dialect, MARK_KEY, Modes, Pending, Role, Service, Start, TestData,
+};
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
@@ -239,23 +241,22 @@ impl TestData for Consul {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        let found = ask_for_all(cluster.node(node).endpoint(CLIENTS), Method::GET, "keys");
-        Box::pin(async move {
-            let answer = found.await?;
-            match answer.status {
-                200 => Ok(true),
-                404 => Ok(false),
-                _ => Err(answer.text()),
-            }
-        })
+        Box::pin(ask_for_all(cluster.node(node).endpoint(CLIENTS), Method::GET, "keys"))
+    }
+
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move { ask_at(server, Method::PUT, &MARK_KEY.to_string()).await.map(drop) })
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move { ask_at(server, Method::GET, &MARK_KEY.to_string()).await })
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         let removed = ask_for_all(cluster.node(node).endpoint(CLIENTS), Method::DELETE, "recurse");
-        Box::pin(async move {
-            let answer = removed.await?;
-            if answer.status == 200 { Ok(()) } else { Err(answer.text()) }
-        })
+        Box::pin(async move { removed.await.map(drop) })
     }
 }
 
@@ -269,11 +270,25 @@ fn log_in(server: &Endpoint) -> Http {
 }
 
 /// Sends a request about all registers.
-async fn ask_for_all(server: Endpoint, method: Method, option: &str) -> Result<Answer, String> {
-    let path = format!("/v1/kv/quorate/?{option}");
-    let request = HttpRequest::builder().method(method).uri(path);
+/// They are numbered, so a key of the user such as `quorate/config` is not among them. Returns whether any was found.
+async fn ask_for_all(server: Endpoint, method: Method, option: &str) -> Result<bool, String> {
+    let mut is_found = false;
+    for digit in 0..=9 {
+        is_found |= ask_at(server.clone(), method.clone(), &format!("{digit}?{option}")).await?;
+    }
+    Ok(is_found)
+}
+
+/// Sends a request for a path below `quorate/`. Returns whether that was found.
+async fn ask_at(server: Endpoint, method: Method, path: &str) -> Result<bool, String> {
+    let request = HttpRequest::builder().method(method).uri(format!("/v1/kv/quorate/{path}"));
     let answer = log_in(&server).send(server, request, String::new()).await;
-    answer.map_err(|error| error.to_string())
+    let answer = answer.map_err(|error| error.to_string())?;
+    match answer.status {
+        200 => Ok(true),
+        404 => Ok(false),
+        _ => Err(answer.text()),
+    }
 }
 
 struct ConsulClient {

@@ -163,7 +163,7 @@ impl Guarantees for HBase {
 
 impl Lifecycle for HBase {
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
-        node::services(cluster, node, &FACTS.home().join("lib"))
+        node::services(cluster, node)
     }
 
     /// Ready are all nodes at once, when every replica of the region is open. The table is created here.

@@ -2,7 +2,6 @@
 //! once: ZooKeeper, the namenode of HDFS and HBase's master.
 
 use std::io;
-use std::path::Path;
 
 use super::TIMELINE;
 use crate::databases::live::hadoop::{AGAIN, ONCE, configure, java, zookeeper};
@@ -14,8 +13,8 @@ const NAMENODE: u16 = 8020;
 /// Formats the namenode's disk if it is empty, and runs the namenode.
 const FORMAT: &str = "[ -e name ] || \"$@\" -format -nonInteractive; exec \"$@\"";
 
-/// The programs of a node, with the Java archives in `lib`. Writes their configuration files.
-pub(super) fn services(cluster: &Cluster, node: NodeId, lib: &Path) -> io::Result<Vec<Service>> {
+/// The programs of a node. Writes their configuration files.
+pub(super) fn services(cluster: &Cluster, node: NodeId) -> io::Result<Vec<Service>> {
     let (own, first) = (cluster.node(node), cluster.node(0));
     let at = |port| own.at(port).to_string();
     let path = |name| own.file(name).display().to_string();
@@ -65,7 +64,7 @@ pub(super) fn services(cluster: &Cluster, node: NodeId, lib: &Path) -> io::Resul
     )?;
     let program = |name, script, class: &str, argument: Option<&str>| {
         let class = format!("org.apache.hadoop.{class}");
-        Service { name, command: java(own, lib, script, &class, argument) }
+        Service { name, command: java(own, &super::FACTS, script, &class, argument) }
     };
     let mut services = vec![
         program("region-server", AGAIN, "hbase.regionserver.HRegionServer", Some("start")),
@@ -73,7 +72,7 @@ pub(super) fn services(cluster: &Cluster, node: NodeId, lib: &Path) -> io::Resul
     ];
     if node == 0 {
         services.extend([
-            zookeeper(cluster, node, &[0], lib)?,
+            zookeeper(cluster, node, &[0], &super::FACTS)?,
             program("namenode", FORMAT, "hdfs.server.namenode.NameNode", None),
             program("master", AGAIN, "hbase.master.HMaster", Some("start")),
         ]);

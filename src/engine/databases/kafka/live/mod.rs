@@ -24,7 +24,7 @@ use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, TestData,
+    Cluster, DataLossHazard, Dialect, MARK_KEY, Modes, Pending, Role, Service, Start, TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::{NodeId, Object};
@@ -146,7 +146,7 @@ impl Lifecycle for Kafka {
         }
         let file = own.write("server.properties", &text)?;
         let archives = cluster.build(&FACTS).unwrap_or_else(|| FACTS.home().join("lib"));
-        let mut command = Command::new("java");
+        let mut command = Command::new(FACTS.java());
         command.args(JAVA).arg(archives.join("*")).arg("kafka.Kafka").arg(file);
         Ok(vec![Service { name: "kafka", command }])
     }
@@ -252,6 +252,19 @@ impl TestData for Kafka {
     ) -> Pending<Result<Option<String>, String>> {
         ask(cluster, node, |mut session, cluster| async move {
             topics::read_back(&mut session, &cluster).await.map(Some)
+        })
+    }
+
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        ask(cluster, node, |mut session, cluster| async move {
+            let created = topics::create(&mut session, &cluster, MARK_KEY).await?;
+            created.map_err(|refusal| io::Error::other(refusal.reason))
+        })
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        ask(cluster, node, |mut session, _| async move {
+            Ok(topics::of_tests(&mut session, None).await?.contains(&topics::name(MARK_KEY)))
         })
     }
 

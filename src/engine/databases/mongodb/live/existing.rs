@@ -10,11 +10,12 @@ use super::wire::{Failure, batch, is_set};
 use super::{COLLECTION, MongoDb, PORT, PREFERENCES, database, discovery, login, with_connection};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::view::{Discovered, View};
-use crate::databases::live::{Cluster, Dialect, Pending, TestData, UrlOption};
+use crate::databases::live::{Cluster, Dialect, MARK, Pending, TestData, UrlOption};
 use crate::model::protocol::NodeId;
 
 const NO_SUCH_COLLECTION: i64 = 26;
 const COLLECTION_EXISTS: i64 = 48;
+const DUPLICATE_KEY: i64 = 11000;
 const BOOLEAN: &[&str] = &["true", "false"];
 
 const DIALECT: Dialect = Dialect {
@@ -90,6 +91,21 @@ impl TestData for MongoDb {
     }
 
     /// If no majority confirms it in time, the members are asked whether they still have it.
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let insert = doc! { "insert": COLLECTION, "documents": [{ "_id": MARK }], "writeConcern": { "w": 1 } };
+        change(cluster, node, insert, DUPLICATE_KEY)
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let (server, database) = place(cluster, node);
+        with_connection(server, |mut connection| async move {
+            let find = doc! { "find": COLLECTION, "filter": { "_id": MARK } };
+            let reply = connection.ask(&database, find).await?;
+            let reply = reply.map_err(|failure| explained(failure, &database))?;
+            Ok(batch(&reply).is_some_and(|found| !found.is_empty()))
+        })
+    }
+
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         let drop = doc! { "drop": COLLECTION, "writeConcern": { "w": MAJORITY, "wtimeout": 3000 } };
         change(cluster, node, drop, NO_SUCH_COLLECTION)

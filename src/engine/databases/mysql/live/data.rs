@@ -9,7 +9,7 @@ use super::server::{self, Kind};
 use super::{PRIMARY, Session, discovery, session};
 use crate::cluster::view::{Discovered, View};
 use crate::databases::live::client::Session as _;
-use crate::databases::live::{Cluster, Dialect, Pending, System, TestData};
+use crate::databases::live::{Cluster, Dialect, MARK, Pending, System, TestData};
 use crate::model::protocol::NodeId;
 
 pub(super) const PORT: u16 = 3306;
@@ -62,10 +62,33 @@ async fn create(connection: &mut Connection, cluster: &Cluster, node: NodeId) ->
         connection.run("USE quorate").await?;
     }
     let usual = format!(
-        "CREATE TABLE IF NOT EXISTS {} (k int PRIMARY KEY, v bigint NOT NULL) ENGINE=InnoDB",
+        "CREATE TABLE IF NOT EXISTS {} (k int PRIMARY KEY, v bigint NOT NULL) ENGINE=InnoDB COMMENT='{MARK}'",
         table(cluster)
     );
     connection.run(cluster.statements.get("create").unwrap_or(&usual)).await.map(drop)
+}
+
+/// The usual statement has marked its table, which spares the user the privilege ALTER.
+async fn mark(connection: &mut Connection, cluster: &Cluster) -> io::Result<()> {
+    if cluster.statements.get("create").is_some() {
+        refuse_replica(connection, cluster).await?;
+        connection.run(&format!("ALTER TABLE {} COMMENT='{MARK}'", table(cluster))).await?;
+    }
+    Ok(())
+}
+
+/// Whether a run has created all tables that `DROP` would remove.
+async fn is_marked(connection: &mut Connection, cluster: &Cluster) -> io::Result<bool> {
+    let schema = if is_guest(cluster) {
+        "DATABASE() AND table_name = 'quorate_registers'"
+    } else {
+        "'quorate'"
+    };
+    let select = format!(
+        "SELECT table_comment FROM information_schema.tables WHERE table_schema = {schema}"
+    );
+    let tables = connection.run(&select).await?;
+    Ok(!tables.is_empty() && tables.iter().all(|table| table.at(0) == Some(MARK)))
 }
 
 /// What `DROP` removes.
@@ -77,13 +100,18 @@ fn removed(cluster: &Cluster) -> &'static str {
     }
 }
 
-/// Any server that is writable and no replica may remove it: there may have been a failover.
-async fn remove(connection: &mut Connection, cluster: &Cluster) -> io::Result<()> {
+/// Any server that is writable and no replica may change it: there may have been a failover.
+async fn refuse_replica(connection: &mut Connection, cluster: &Cluster) -> io::Result<()> {
     if matches!(Kind::of(cluster.spec().view()), Kind::Source | Kind::Group)
         && let Some(why) = server::objection(connection).await?
     {
         return Err(io::Error::other(why));
     }
+    Ok(())
+}
+
+async fn remove(connection: &mut Connection, cluster: &Cluster) -> io::Result<()> {
+    refuse_replica(connection, cluster).await?;
     if exists(connection, cluster).await? {
         connection.run(&format!("DROP {}", removed(cluster))).await?;
     }
@@ -176,6 +204,18 @@ impl TestData for Registers {
             Session::open(&cluster, node).await.map_err(|error| error.to_string())?.close().await;
             replication(&cluster).await
         })
+    }
+
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move { once(&cluster, node, async |to| mark(to, &cluster).await).await })
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(
+            async move { once(&cluster, node, async |to| is_marked(to, &cluster).await).await },
+        )
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {

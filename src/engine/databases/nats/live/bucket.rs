@@ -11,7 +11,7 @@ use super::connection::{Answer, Connection};
 use super::registers::{CONFIRMATION, DIRECT_GET, GET};
 use super::{CLIENTS, DIRECT, leader, servers};
 use crate::cluster::spec::ClusterSpec;
-use crate::databases::live::{Cluster, Role};
+use crate::databases::live::{Cluster, MARK, Role};
 use crate::model::protocol::NodeId;
 use crate::support::wording::counted;
 
@@ -88,6 +88,11 @@ pub(super) async fn exists(cluster: Arc<Cluster>, node: NodeId) -> io::Result<bo
     if answer.error_code() == Some(NO_STREAM) { Ok(false) } else { answer.success().map(|_| true) }
 }
 
+pub(super) async fn is_marked(cluster: Arc<Cluster>, node: NodeId) -> io::Result<bool> {
+    let stream = ask(&mut open(&cluster, node).await?, "INFO", "").await?;
+    Ok(stream["config"]["description"] == MARK)
+}
+
 /// Creates the bucket, if the user may also use and remove it.
 pub(super) async fn create(cluster: Arc<Cluster>, node: NodeId) -> io::Result<()> {
     let mut server = open(&cluster, node).await?;
@@ -99,6 +104,7 @@ pub(super) async fn create(cluster: Arc<Cluster>, node: NodeId) -> io::Result<()
     // JetStream rejects this request because it has a body, but only after the permission is checked.
     request(&mut server, "DELETE", "permitted?").await?;
     let mut config = config(&cluster);
+    config["description"] = MARK.into();
     let mut answer = request(&mut server, "CREATE", &config.to_string()).await?;
     if answer.error_code() == Some(SIZE_REQUIRED) {
         config["max_bytes"] = BYTES_MAX.into();

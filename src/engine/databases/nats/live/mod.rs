@@ -389,6 +389,10 @@ impl TestData for Nats {
         pending(async { phrase.await.map(Some) })
     }
 
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        pending(bucket::is_marked(Arc::clone(cluster), node))
+    }
+
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         pending(bucket::remove(Arc::clone(cluster), node))
     }

@@ -11,7 +11,7 @@ mod patroni;
 mod session;
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{IsolationMode, Mode, Program, SystemInfo};
 use crate::databases::live::sql::OBJECTS;
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, TestData,
+    Cluster, DataLossHazard, Dialect, MARK, Modes, Pending, Role, Service, Start, TestData,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::Promise;
@@ -51,8 +51,9 @@ const LOCAL: &str = "local";
 /// Write mode: acknowledged before the commit is on any disk.
 const OFF: &str = "off";
 
-/// The folder of the usual programs, which Debian does not put on the path.
-const PROGRAMS: &str = "/usr/lib/postgresql/15/bin";
+/// The usual server, which Debian does not put on the path. Without it, the newest other version is used.
+const SERVER: Program =
+    Program { name: "/usr/lib/postgresql/15/bin/postgres", version: &["--version"] };
 /// The server refuses to run as root, so it gets a user namespace in which root has another name. The namespace for
 /// shared memory removes what a killed server leaves behind.
 const AS_NOBODY: [&str; 4] = ["--user", "--map-user=65534", "--map-group=65534", "--ipc"];
@@ -88,11 +89,8 @@ const NOT_AS_EXPECTED: &str = "compare-and-set: not as expected";
 const FACTS: SystemInfo = SystemInfo {
     name: "postgresql",
     about: "a primary without failover, and standbys that replay its log",
-    programs: &[
-        Program { name: "/usr/lib/postgresql/15/bin/postgres", version: &["--version"] },
-        Program { name: "unshare", version: &[] },
-    ],
-    packages: &["postgresql-15"],
+    programs: &[SERVER, Program { name: "unshare", version: &[] }],
+    packages: &["postgresql"],
     download: None,
     licence: "PostgreSQL",
     megabytes: 60,
@@ -315,6 +313,18 @@ impl TestData for PostgreSql {
         })
     }
 
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let statement = format!("COMMENT ON TABLE quorate_registers IS '{MARK}'");
+        let marked = ask_once(cluster, node, Some(locally(cluster)), &statement);
+        Box::pin(async move { marked.await.map(drop) })
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let statement = "SELECT obj_description(to_regclass('quorate_registers'), 'pg_class')";
+        let comment = ask_once(cluster, node, None, statement);
+        Box::pin(async move { Ok(comment.await? == MARK) })
+    }
+
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         // Standbys that are down remove it when they return.
         let commit = Some(locally(cluster));
@@ -342,9 +352,9 @@ fn script(cluster: &Cluster, node: NodeId) -> io::Result<String> {
         let options = "--checkpoint=fast --wal-method=fetch --write-recovery-conf";
         ("pg_basebackup", format!("--host={primary} {options}"))
     };
-    let server = cluster.program(&FACTS, Path::new(PROGRAMS).join("postgres"));
+    let server = cluster.program(&FACTS, SERVER.path().unwrap_or_else(|| SERVER.name.into()));
     // The tools of another version would make a data directory that this server refuses.
-    let tool = cluster.build(&FACTS).unwrap_or_else(|| PROGRAMS.into()).join(tool);
+    let tool = server.with_file_name(tool);
     if cluster.build(&FACTS).is_some() && !tool.is_file() {
         let problem = format!("{} is missing; expected it beside the server", tool.display());
         return Err(io::Error::new(io::ErrorKind::NotFound, problem));

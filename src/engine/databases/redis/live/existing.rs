@@ -8,12 +8,13 @@ use super::keys;
 use super::merge::{self, count};
 use super::server::{ANY, ASYNC, CommandOptions, SERVER, WAIT_MAJORITY, WAIT_ONE, look, rehearsal};
 use super::watchers::MASTER;
+use super::wire::{Command, Reply, command};
 use super::{Redis, RedisCluster, cluster, sentinel, shards, strings};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, System, TestData, UrlOption,
+    Cluster, DataLossHazard, Dialect, MARK, MARK_KEY, Modes, Pending, System, TestData, UrlOption,
 };
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::NodeId;
@@ -76,6 +77,14 @@ impl TestData for Redis {
 
     fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         Box::pin(rehearse(server(cluster, node), sentinel::options(cluster)))
+    }
+
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        Box::pin(mark(Arc::clone(cluster), node))
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        Box::pin(is_marked(Arc::clone(cluster), node))
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
@@ -145,9 +154,41 @@ impl TestData for RedisCluster {
         Box::pin(std::future::ready(Ok(phrase)))
     }
 
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        Box::pin(mark(Arc::clone(cluster), node))
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        Box::pin(is_marked(Arc::clone(cluster), node))
+    }
+
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move { keys::remove_from_shards(&cluster, node).await })
+    }
+}
+
+/// `GET` or `SET` for the register with the mark.
+fn on_mark(verb: &str, spec: &ClusterSpec) -> Command {
+    if strings::are_used(spec) && spec.view().is_none_or(|view| shards::of(view).is_empty()) {
+        command(verb).arg(strings::key_of(MARK_KEY))
+    } else {
+        // This hash is removed last.
+        command(&format!("H{verb}")).arg(keys::hash_of(0)).arg(MARK_KEY)
+    }
+}
+
+async fn mark(cluster: Arc<Cluster>, node: NodeId) -> Result<(), String> {
+    let set = on_mark("SET", cluster.spec()).arg(MARK);
+    let reply = look(server(&cluster, node)).await?.call(&set).await;
+    reply.map(drop).map_err(|error| error.to_string())
+}
+
+async fn is_marked(cluster: Arc<Cluster>, node: NodeId) -> Result<bool, String> {
+    match look(server(&cluster, node)).await?.call(&on_mark("GET", cluster.spec())).await {
+        Ok(reply) => Ok(reply == Reply::Text(MARK.to_owned())),
+        Err(error) if error.code() == "WRONGTYPE" => Ok(false),
+        Err(error) => Err(error.to_string()),
     }
 }
 

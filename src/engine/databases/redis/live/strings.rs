@@ -48,7 +48,7 @@ async fn find(server: &mut Connection) -> Result<Vec<String>, String> {
     let (mut cursor, mut found) = ("0".to_owned(), Vec::new());
     loop {
         let scan =
-            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:*").arg("COUNT").arg(1000);
+            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:[0-9]*").arg("COUNT").arg(1000);
         let page = server.call(&scan).await.map_err(|error| explained(&error))?;
         let Reply::Array(page) = page else { return Err("expected an array".to_owned()) };
         let [Reply::Text(next), Reply::Array(keys)] = &page[..] else {

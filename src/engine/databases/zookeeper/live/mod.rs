@@ -18,13 +18,14 @@ pub(super) use self::internals::INTERNALS;
 use self::registers::ZooKeeperClient;
 use self::session::Session;
 use self::wire::{Ask, NO_NODE};
+use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
 use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::{
-    Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData, UrlOption,
+    Cluster, Dialect, MARK, MARK_KEY, Modes, Pending, Role, Service, Start, TestData, UrlOption,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::{Condition, Promise};
@@ -210,16 +211,18 @@ impl TestData for ZooKeeper {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let found = list_registers(cluster.node(node).endpoint(CLIENTS));
+        Box::pin(async move { Ok(!found.await?.is_empty()) })
+    }
+
+    fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move {
-            let found = async {
-                let mut session = Session::open(server, 0).await?;
-                let found = registers(&mut session).await?;
-                session.close().await;
-                Ok(!found.is_empty())
-            };
-            found.await.map_err(|error: io::Error| error.to_string())
-        })
+        Box::pin(async move { mark(server).await.map_err(|error| error.to_string()) })
+    }
+
+    fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let found = list_registers(cluster.node(node).endpoint(CLIENTS));
+        Box::pin(async move { Ok(found.await?.contains(&format!("{PREFIX}{MARK_KEY}"))) })
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
@@ -249,7 +252,24 @@ async fn registers(session: &mut Session) -> io::Result<Vec<String>> {
     let mut names = session.ask(Ask::Children(&root)).await?.success(&root)?.names()?;
     // Other znodes may start alike, such as the chroot of another run.
     names.retain(|name| name.strip_prefix(PREFIX).is_some_and(|key| key.parse::<u64>().is_ok()));
+    // The mark has the longest name, and must be removed last.
+    names.sort_unstable_by_key(String::len);
     Ok(names)
+}
+
+async fn list_registers(server: Endpoint) -> Result<Vec<String>, String> {
+    let mut session = Session::open(server, 0).await.map_err(|error| error.to_string())?;
+    let found = registers(&mut session).await.map_err(|error| error.to_string())?;
+    session.close().await;
+    Ok(found)
+}
+
+async fn mark(server: Endpoint) -> io::Result<()> {
+    let mut session = Session::open(server, 0).await?;
+    let path = session.child(&format!("{PREFIX}{MARK_KEY}"));
+    session.ask(Ask::Create(&path, MARK)).await?.success(&path)?;
+    session.close().await;
+    Ok(())
 }
 
 fn settings(cluster: &Cluster, node: NodeId) -> String {

@@ -30,17 +30,28 @@ pub(super) const START_MAX: Duration = Duration::from_secs(5);
 const REPEAT: &str =
     "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
 
-/// Removes the registers of a killed run, through the members that answer. Returns what contained them; `None` if there
-/// are none.
-pub fn remove_registers(existing: &Existing) -> Result<Option<&'static str>, LiveError> {
+/// What a cluster had under the name of the test data. Each variant says what contained it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Leftover {
+    Removed(&'static str),
+    /// It was kept, since no run has marked it.
+    Unmarked(&'static str),
+}
+
+/// Removes the registers of a killed run, through the members that answer. With `force`, they need no mark.
+pub fn remove_registers(existing: &Existing, force: bool) -> Result<Option<Leftover>, LiveError> {
     let existing = &discover(existing, Members::Answering)?;
-    let real = &existing.real;
+    let test_data = test_data(&existing.real);
     let (cluster, requests) = connect(existing)?;
-    let has_any = exists_at_any(&requests, &cluster, test_data(real))?;
-    if has_any {
-        repeat(CHANGE, || remove_from_all(&requests, &cluster, test_data(real)))?;
+    if !exists_at_any(&requests, &cluster, test_data)? {
+        return Ok(None);
     }
-    Ok(has_any.then(|| test_data(real).home()))
+    if !force && !is_true_at_any(&requests, &cluster, &|node| test_data.is_marked(&cluster, node))?
+    {
+        return Ok(Some(Leftover::Unmarked(test_data.home())));
+    }
+    repeat(CHANGE, || remove_from_all(&requests, &cluster, test_data))?;
+    Ok(Some(Leftover::Removed(test_data.home())))
 }
 
 /// Starts the watchdog that removes the test data if the harness dies.
@@ -50,7 +61,9 @@ pub(super) fn start_cleaner(
     log: &Path,
 ) -> Result<Watchdog, LiveError> {
     let spec = existing.spec();
-    let mut words: Vec<OsString> = vec![program.into(), "doctor".into(), "--connect".into()];
+    // The run has just seen that the name is unused, and may be killed before it sets its mark.
+    let mut words: Vec<OsString> =
+        vec![program.into(), "doctor".into(), "--force".into(), "--connect".into()];
     match (&spec.site.location, &spec.site.located) {
         // Forwarded ports end with the harness.
         (Some(Location::Kubernetes { pods, context: Some(context) }), Some(located)) => {
@@ -94,7 +107,7 @@ pub(super) fn occupied(existing: &Existing, home: &'static str) -> LiveError {
         return LiveError::Occupied { home, url: existing.url.clone() };
     }
     let problem = format!(
-        "the cluster already has {home}. Unless another run is in progress, this deletes whatever has that name: {}",
+        "the cluster already has {home}. Unless another run is in progress, this removes what a run has left: {}",
         doctor_command(existing)
     );
     LiveError::SetUp { what: "the registers", error: io::Error::other(problem) }
@@ -175,9 +188,16 @@ pub(super) fn resolve(host: &str) -> io::Result<IpAddr> {
     addresses.min_by_key(IpAddr::is_ipv6).ok_or_else(|| io::Error::other("it has no address"))
 }
 
+/// A question for one node.
+type Query<'a> = &'a dyn Fn(NodeId) -> Pending<Result<bool, String>>;
+
 /// The nodes that say that they have test data.
 fn holders(requests: &Background, cluster: &Arc<Cluster>, test_data: &dyn TestData) -> Vec<NodeId> {
-    let ask = |node| (node, requests.answer(test_data.exists(cluster, node), CHANGE));
+    nodes_where(requests, cluster, &|node| test_data.exists(cluster, node))
+}
+
+fn nodes_where(requests: &Background, cluster: &Cluster, query: Query<'_>) -> Vec<NodeId> {
+    let ask = |node| (node, requests.answer(query(node), CHANGE));
     let asked: Vec<_> = cluster.ids().map(ask).collect();
     asked
         .into_iter()
@@ -186,14 +206,22 @@ fn holders(requests: &Background, cluster: &Arc<Cluster>, test_data: &dyn TestDa
         .collect()
 }
 
-/// Whether any node has test data. Nodes that do not answer are ignored unless none does.
+/// Whether any node has test data.
 pub(super) fn exists_at_any(
     requests: &Background,
     cluster: &Arc<Cluster>,
     test_data: &dyn TestData,
 ) -> Result<bool, LiveError> {
-    let has_any = from_any(requests, cluster, &|node| test_data.exists(cluster, node))?;
-    Ok(has_any || !holders(requests, cluster, test_data).is_empty())
+    is_true_at_any(requests, cluster, &|node| test_data.exists(cluster, node))
+}
+
+/// Nodes that do not answer are ignored unless none does.
+fn is_true_at_any(
+    requests: &Background,
+    cluster: &Cluster,
+    query: Query<'_>,
+) -> Result<bool, LiveError> {
+    Ok(from_any(requests, cluster, query)? || !nodes_where(requests, cluster, query).is_empty())
 }
 
 /// Removes the test data, also from nodes that are not replicas of the first one that can remove it. Fails while a node

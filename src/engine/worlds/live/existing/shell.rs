@@ -5,8 +5,11 @@ use std::fs::File;
 use std::io::{self, Seek as _, Write as _};
 use std::net::IpAddr;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
+use std::thread;
 use std::time::{Duration, Instant};
+
+use quorate_checker::Cancel;
 
 use super::reach::resolve;
 use super::{MAX_WAIT, Target};
@@ -61,7 +64,42 @@ pub(super) fn start(mut command: Command, log: &Path) -> io::Result<Process> {
 }
 
 /// What a command prints. The error is its last line on standard error, or else says how it has ended.
-pub(super) fn output(mut command: Command, max_wait: Duration) -> Result<String, String> {
+pub(super) fn output(command: Command, max_wait: Duration) -> Result<String, String> {
+    output_after(command, &|process| {
+        process.wait(max_wait).ok_or_else(|| format!("it took longer than {max_wait:?}"))
+    })
+}
+
+/// The same for a command that creates things. It ends at a stop, and with the harness, so that it creates nothing after
+/// the cleanup.
+pub(super) fn output_until(
+    command: Command,
+    max_wait: Duration,
+    cancel: Cancel,
+) -> Result<String, String> {
+    output_after(command, &|process| {
+        let kill = format!("kill -s TERM -- -{}", process.id());
+        let watchdog = Watchdog::start(Path::new("/dev/null"), &kill, &[], &[])
+            .map_err(|error| error.to_string())?;
+        let begun = Instant::now();
+        while process.ended().is_none() && !cancel.is_requested() && begun.elapsed() < max_wait {
+            thread::sleep(Duration::from_millis(10));
+        }
+        let status = process.ended();
+        process.stop(MAX_WAIT);
+        watchdog.dismiss();
+        status.ok_or_else(|| {
+            // Its server may still carry out the last requests.
+            thread::sleep(MAX_WAIT);
+            format!("it was stopped after {} s", begun.elapsed().as_secs())
+        })
+    })
+}
+
+fn output_after(
+    mut command: Command,
+    wait: &dyn Fn(&mut Process) -> Result<ExitStatus, String>,
+) -> Result<String, String> {
     // The description of a container has the passwords in its environment, so no other process may find it. A pipe would stay open in
     // whatever a command leaves running.
     let file = || crate::support::os::unnamed_file().map_err(|error| error.to_string());
@@ -71,17 +109,18 @@ pub(super) fn output(mut command: Command, max_wait: Duration) -> Result<String,
     command.stdin(Stdio::null()).stdout(out.try_clone().map_err(|error| error.to_string())?);
     let mut process =
         Process::start(command, &errors_path).map_err(|error| format!("{program}: {error}"))?;
-    let how = match process.wait(max_wait) {
-        Some(status) if status.success() => {
-            return printed().map_err(|error| error.to_string());
-        }
-        Some(status) => status.to_string(),
-        None => return Err(format!("it took longer than {max_wait:?}")),
-    };
+    let status = wait(&mut process)?;
+    if status.success() {
+        return printed().map_err(|error| error.to_string());
+    }
     let said = process.last_lines() + &printed().unwrap_or_default();
     // `kubectl exec` ends with this line, after what the command has said.
     let is_telling = |line: &&str| !line.is_empty() && !line.starts_with("command terminated with");
-    Err(said.lines().map(str::trim).rfind(is_telling).map_or(how, str::to_owned))
+    Err(said
+        .lines()
+        .map(str::trim)
+        .rfind(is_telling)
+        .map_or_else(|| status.to_string(), str::to_owned))
 }
 
 /// Whether a command succeeds; `None` if it does not end in time.

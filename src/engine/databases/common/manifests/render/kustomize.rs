@@ -205,11 +205,21 @@ impl Layers {
         if text.starts_with('/') || text.is_empty() {
             self.problems.push(entry.wrong("this is no relative path; make it one"));
         } else if files.is_folder(&path) {
+            let known = self.resources.len();
             self.add(
                 files,
                 &Overlay { folder: path, additions: Tree::default(), is_recursive: true },
                 namespace,
             );
+            if ["generators", "transformers"].contains(&list) {
+                // The resources of such a folder configure plugins, which may name further files.
+                for (path, _) in self.resources.split_off(known) {
+                    for plugin in files.documents(&path).unwrap_or_default() {
+                        self.add_inputs(files, &own.path, &plugin);
+                    }
+                    self.inputs.push(path);
+                }
+            }
         } else if is_resource && files.is_file(&path) {
             self.resources.push((path, namespace.clone()));
         } else if !files.is_file(&path) && !text.contains('\n') {

@@ -1,9 +1,11 @@
 //! Runs a vendor's renderer: in an empty folder, without the user's variables and without the network, for a limited time.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{env, io, thread};
 
@@ -59,6 +61,28 @@ fn cannot(error: impl std::fmt::Display) -> String {
     format!("it cannot be rendered in a temporary folder: {error}")
 }
 
+/// A command that runs a program in an empty network namespace, if the machine allows that. Programs in Go use no proxy for
+/// loopback addresses, so [`NO_NETWORK`] alone lets them reach the servers of this machine.
+fn without_network(program: &Path) -> Option<Command> {
+    static WORKS: Mutex<BTreeMap<PathBuf, bool>> = Mutex::new(BTreeMap::new());
+    let command = || {
+        let mut command = Command::new("/usr/bin/unshare");
+        command.args(["--map-current-user", "--net"]).arg(program);
+        command
+    };
+    // A program with a sandbox of its own, such as a snap, may not start there.
+    let starts = || {
+        command()
+            .arg("--help")
+            .current_dir("/")
+            .env_clear()
+            .output()
+            .is_ok_and(|output| output.status.success())
+    };
+    let mut known = WORKS.lock().unwrap_or_else(PoisonError::into_inner);
+    known.entry(program.to_owned()).or_insert_with(starts).then(command)
+}
+
 impl Stage {
     pub(super) fn new(root: &Path, may_fetch: bool) -> Result<Self, String> {
         let (dir, root) =
@@ -105,8 +129,9 @@ impl Stage {
     pub(super) fn run(&self, programs: Alternatives, arguments: &[OsString]) -> Option<Output> {
         let folders = self.trusted_folders();
         programs.iter().find_map(|(name, first)| {
-            let mut command =
-                Command::new(folders.iter().map(|it| it.join(name)).find(|it| it.is_file())?);
+            let program = folders.iter().map(|it| it.join(name)).find(|it| it.is_file())?;
+            let isolated = if self.may_fetch { None } else { without_network(&program) };
+            let mut command = isolated.unwrap_or_else(|| Command::new(program));
             let is_kept = |(name, _): &(OsString, OsString)| {
                 let name = name.to_string_lossy().to_ascii_uppercase();
                 OF_INSTALLATION.contains(&&*name)

@@ -87,7 +87,7 @@ impl Stopped {
 }
 
 impl Container {
-    fn is_called(&self, node: &Address) -> bool {
+    pub(super) fn is_called(&self, node: &Address) -> bool {
         [&self.name, &self.service].contains(&&node.name)
     }
 

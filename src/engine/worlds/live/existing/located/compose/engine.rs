@@ -39,7 +39,20 @@ pub(super) struct Resource {
 pub(super) struct Inspected {
     pub(super) container: Container,
     /// The process id on the engine's host.
-    pid: u64,
+    pub(super) pid: u64,
+    pub(super) image: String,
+    /// Its entry point with all arguments.
+    pub(super) command: Vec<String>,
+    /// Its working directory.
+    pub(super) folder: String,
+    /// When it was created, in RFC 3339.
+    pub(super) created: String,
+    /// The ports inside that it publishes whenever it runs.
+    pub(super) bound_ports: Vec<u16>,
+    /// The paths of the engine's host that it may write.
+    pub(super) bind_mounts: Vec<PathBuf>,
+    /// The ids of the containers that Podman starts with it.
+    pub(super) required: Vec<String>,
     /// The Compose files from which it was created.
     pub(super) files: Vec<PathBuf>,
     /// Whether `compose run` has created it.
@@ -53,7 +66,7 @@ pub(super) struct Inspected {
     hosts: Vec<String>,
 }
 
-fn run(words: &[&str], more: &[&str]) -> Result<String, String> {
+pub(super) fn run(words: &[&str], more: &[&str]) -> Result<String, String> {
     let mut command = Command::new(words[0]);
     command.args(&words[1..]).args(more);
     output(command, COMMAND)
@@ -61,6 +74,10 @@ fn run(words: &[&str], more: &[&str]) -> Result<String, String> {
 
 fn text(json: &Json) -> String {
     json.as_str().unwrap_or_default().to_owned()
+}
+
+pub(super) fn texts(json: &Json) -> Vec<String> {
+    json.as_array().into_iter().flatten().map(text).collect()
 }
 
 /// The files in the labels of a container.
@@ -117,6 +134,15 @@ impl Engine {
         }
     }
 
+    /// Whether a volume is a folder that the engine has made, and no view of other storage.
+    pub(super) fn is_plain_volume(self, name: &str) -> bool {
+        let about = run(
+            &[self.name, "volume", "inspect", "--format={{.Driver}} {{json .Options}}"],
+            &[name],
+        );
+        about.is_ok_and(|about| ["local null", "local {}"].contains(&about.trim()))
+    }
+
     /// All resources that pass these filters.
     pub(super) fn resources(self, filters: &[&str]) -> Result<BTreeSet<Resource>, String> {
         let names = |kind| run(&[self.name, kind, "ls", "--format={{.Name}}"], filters);
@@ -138,8 +164,7 @@ impl Inspected {
         let entries = |name: &str| json["NetworkSettings"][name].as_object().into_iter().flatten();
         let published = entries("Ports").filter_map(|(port, bindings)| {
             let host = match bindings[0]["HostIp"].as_str().unwrap_or_default() {
-                "" | "0.0.0.0" => "127.0.0.1",
-                "::" => "::1",
+                "" => "0.0.0.0",
                 host => host,
             };
             let outside = bindings[0]["HostPort"].as_str()?.parse().ok()?;
@@ -179,9 +204,27 @@ impl Inspected {
         let tmpfs = tmpfs.map(|(path, _)| path.clone());
         let host =
             |mode| Some(json["HostConfig"][mode].as_str()?.strip_prefix("container:")?.to_owned());
+        let bindings = json["HostConfig"]["PortBindings"].as_object().into_iter().flatten();
+        let mut command = texts(&json["Args"]);
+        // Podman repeats a program that has no arguments.
+        if command != [text(&json["Path"])] {
+            command.insert(0, text(&json["Path"]));
+        }
         Self {
             container,
             pid,
+            image: text(&json["Config"]["Image"]),
+            command,
+            folder: text(&json["Config"]["WorkingDir"]),
+            created: text(&json["Created"]),
+            bound_ports: bindings
+                .filter_map(|(port, _)| port.strip_suffix("/tcp")?.parse().ok())
+                .collect(),
+            bind_mounts: mounts("bind")
+                .filter(|mount| mount["RW"] == true)
+                .map(|mount| text(&mount["Source"]).into())
+                .collect(),
+            required: texts(&json["Dependencies"]),
             hosts: ["NetworkMode", "PidMode", "IpcMode"].into_iter().filter_map(host).collect(),
             files: config_files(labels),
             is_one_off: labels["com.docker.compose.oneoff"] == "True",
@@ -207,7 +250,7 @@ impl Inspected {
     }
 
     /// If the engine is in a virtual machine or on another host, the same process id belongs to something else here.
-    fn is_local(&self) -> bool {
+    pub(super) fn is_local(&self) -> bool {
         let groups = crate::support::os::kernel_file(format!("/proc/{}/cgroup", self.pid));
         groups.is_some_and(|groups| groups.contains(&self.container.id))
     }
@@ -265,6 +308,6 @@ mod tests {
             (&*container.name, &*container.ip, container.is_running),
             ("demo-db-1", "172.18.0.2", false)
         );
-        assert_eq!(container.published, [(2379, ("127.0.0.1".to_owned(), 22371))].into());
+        assert_eq!(container.published, [(2379, ("0.0.0.0".to_owned(), 22371))].into());
     }
 }

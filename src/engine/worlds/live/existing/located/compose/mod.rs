@@ -2,8 +2,10 @@
 
 mod commands;
 mod engine;
+mod host;
 mod ports;
 mod project;
+mod servers;
 mod started;
 
 use std::path::Path;
@@ -11,6 +13,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use self::engine::{Engine, Inspected};
+use self::host::Host;
 use self::project::{Containers, Project};
 use self::started::Started;
 use super::recognise::{Container, Recognised, recognise};
@@ -37,13 +40,18 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
             let problem = "none of its containers runs, and a dry run starts none";
             return Err(format!("{problem}; expected a project that is up"));
         }
-        started = Some(Started::start(&project, &containers)?);
-        await_cluster(&project, search)?;
+        await_cluster(
+            &project,
+            started.insert(Started::start(&project, &containers, search)?),
+            search,
+        )?;
         containers = project.containers()?;
     }
     announce(&containers, search);
-    let all = plain(&containers.own);
+    let host = Host::of(engine, &containers.own)?;
+    let all = host.view(&containers.own);
     let mut found = recognise(&all, search.url, search.is_inspection)?;
+    host.check(&found, &all)?;
     warn_of_unpublished(&found);
     let mut nodes = containers.own.clone();
     nodes.retain(|inspected| found.ports.contains_key(&inspected.container.name));
@@ -54,12 +62,9 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
     let needs_pod = nodes.iter().any(Inspected::has_pod);
     let helper = search.helper_image.map(|image| commands::HelperContainers { image, needs_pod });
     found.existing.commands = commands::commands(engine.name, helper, &all, &found);
-    let (published, follower) = ports::follow(engine, &nodes);
+    let (published, follower) =
+        ports::follow(engine, if host == Host::Enclosing { &[] } else { &nodes });
     Found::new(found, search, Route { is_forwarded: false, published }, (follower, started))
-}
-
-fn plain(all: &[Inspected]) -> Vec<Container> {
-    all.iter().map(|inspected| inspected.container.clone()).collect()
 }
 
 /// Without Linux, the engine is in a virtual machine, whose addresses are usually out of reach.
@@ -143,12 +148,25 @@ fn refuse_sidecars(
 }
 
 /// Waits until two looks in a row find the same cluster, and all its nodes answer. Containers may first run scripts.
-fn await_cluster(project: &Project, search: Search<'_>) -> Result<(), String> {
+fn await_cluster(project: &Project, started: &Started, search: Search<'_>) -> Result<(), String> {
     let (begun, mut last, mut has_told) = (Instant::now(), None, false);
     loop {
-        let found = recognise(&plain(&project.containers()?.own), search.url, false);
+        let own = project.containers()?.own;
+        let host = Host::of(project.engine, &own)?;
+        let all = host.view(&own);
+        // A server that never stays up must not keep the question from its answer.
+        let restarted = if begun.elapsed() < search.start_timeout / 4 {
+            started.start_servers(project.engine, &own)?
+        } else {
+            None
+        };
+        let found = match restarted {
+            Some(name) => Err(format!("{name} has exited")),
+            None => recognise(&all, search.url, false),
+        };
         let why = match &found {
             Ok(cluster) if last.as_ref() == Some(cluster) => {
+                host.check(cluster, &all)?;
                 warn_of_unpublished(cluster);
                 match all_answer(&search.secure(cluster.existing.clone())?) {
                     Ok(()) => return Ok(()),
@@ -158,7 +176,10 @@ fn await_cluster(project: &Project, search: Search<'_>) -> Result<(), String> {
             Ok(_) => "its containers are starting".to_owned(),
             Err(why) => why.clone(),
         };
-        if search.cancel.is_requested() || begun.elapsed() > search.start_timeout {
+        if search.cancel.is_requested() {
+            return Err("the cluster was still starting".to_owned());
+        }
+        if begun.elapsed() > search.start_timeout {
             return Err(format!(
                 "the cluster was not ready after {} s (--start-timeout): {why}",
                 begun.elapsed().as_secs()

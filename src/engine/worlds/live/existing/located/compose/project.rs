@@ -8,10 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_checker::Cancel;
+
 use super::engine::{Engine, Inspected};
 use crate::support::escape::shell_word;
 use crate::support::text::warn_once;
-use crate::worlds::live::existing::shell::output;
+use crate::worlds::live::existing::shell::{output, output_until};
 
 /// Starting a project may include pulling or building its images.
 const COMPOSE_MAX: Duration = Duration::from_secs(1800);
@@ -95,10 +97,19 @@ impl Project {
     }
 
     pub(super) fn compose(&self, arguments: &[&str]) -> Result<String, String> {
+        self.compose_until(arguments, Cancel::NEVER)
+    }
+
+    pub(super) fn compose_until(
+        &self,
+        arguments: &[&str],
+        cancel: Cancel,
+    ) -> Result<String, String> {
         let command = self.command(&[], arguments);
         let words = std::iter::once(command.get_program()).chain(command.get_args());
         let shown = words.map(shell_word).collect::<Vec<_>>().join(" ");
-        output(command, COMPOSE_MAX).map_err(|why| format!("`{shown}` has failed: {why}"))
+        output_until(command, COMPOSE_MAX, cancel)
+            .map_err(|why| format!("`{shown}` has failed: {why}"))
     }
 
     /// Something that creating the containers would remove, such as `network shop_default`. Docker Compose replaces a
@@ -116,11 +127,17 @@ impl Project {
         }))
     }
 
-    /// The name of the project, if Compose prints it.
-    pub(super) fn name(&self) -> Option<String> {
-        let config = self.compose(&["config"]).ok()?;
-        let name = config.lines().find_map(|line| line.strip_prefix("name: "))?;
-        Some(name.trim_matches(['"', '\'']).to_owned())
+    /// The name of the project. podman-compose only prints a name that is in the file.
+    pub(super) fn name(&self) -> String {
+        let config = self.compose(&["config"]).unwrap_or_default();
+        let printed =
+            config.lines().find_map(|line| line.strip_prefix("name: ")).map(str::to_owned);
+        let folder = self.file.parent().and_then(Path::file_name).unwrap_or_default();
+        let name =
+            env::var("COMPOSE_PROJECT_NAME").ok().filter(|name| !name.is_empty()).or(printed);
+        let mut name = name.unwrap_or_else(|| folder.to_string_lossy().to_lowercase());
+        name.retain(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+        name
     }
 
     /// Whether `up` would take a container for that of one of the services, whichever file it comes from.

@@ -5,9 +5,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use super::engine::{Inspected, Resource};
+use super::super::Search;
+use super::engine::{Engine, Inspected, Resource, run};
+use super::host::Host;
 use super::project::{Containers, Project};
+use super::servers::{is_server, may_have_data};
 use crate::support::escape::shell_word;
+use crate::support::sort::StableSort as _;
 use crate::support::text::warn_once;
 use crate::worlds::live::existing::shell::{Watchdog, output, shell};
 
@@ -20,6 +24,8 @@ pub(super) struct Started {
     /// A script of the shell.
     undo: String,
     watchdog: Option<Watchdog>,
+    /// The ids of the containers that were started without Compose, and so without its health checks.
+    servers: Vec<String>,
 }
 
 /// The command of the engine for these containers; `None` if there are none.
@@ -38,7 +44,11 @@ fn container_removal(engine: &str, ids: &[&str]) -> String {
 }
 
 impl Started {
-    pub(super) fn start(project: &Project, containers: &Containers) -> Result<Self, String> {
+    pub(super) fn start(
+        project: &Project,
+        containers: &Containers,
+        search: Search<'_>,
+    ) -> Result<Self, String> {
         if let Some(other) = containers.others.iter().find(|other| project.has_service_of(other)) {
             return Err(format!(
                 "its service {} would replace the container {}, which comes from {}; expected that file, or \
@@ -49,26 +59,93 @@ impl Started {
             ));
         }
         if containers.own.is_empty() {
-            Self::create(project)
+            Self::create(project, search)
         } else {
-            Self::restart(project, &containers.own)
+            Self::restart(project, &containers.own, search)
         }
     }
 
     /// Containers that exist may have the user's data, so they are not removed.
-    fn restart(project: &Project, own: &[Inspected]) -> Result<Self, String> {
+    fn restart(project: &Project, own: &[Inspected], search: Search<'_>) -> Result<Self, String> {
         let started = Self::undone_by(for_all(project, "stop", own).into_iter())?;
+        if search.is_inspection {
+            return started.with_servers(project.engine, own, search);
+        }
         let services: BTreeSet<&str> = own.iter().map(|one| &*one.container.service).collect();
         let names = Vec::from_iter(services.clone()).join(", ");
         warn_once(&format!(
-            "starting the containers of the project ({names}); they are stopped again at the end"
+            "starting the containers of the project ({names}), including any finished jobs; they are stopped again at the end"
         ));
-        project.compose(&["start"].into_iter().chain(services).collect::<Vec<_>>())?;
+        project.compose_until(
+            &["start"].into_iter().chain(services).collect::<Vec<_>>(),
+            search.cancel,
+        )?;
         Ok(started)
     }
 
+    /// Starts only the database. A job or an application could change its data.
+    fn with_servers(
+        mut self,
+        engine: Engine,
+        own: &[Inspected],
+        search: Search<'_>,
+    ) -> Result<Self, String> {
+        const WAY_OUT: &str = "expected a database that is up, or --connect with its services, as in etcd://SERVICE,SERVICE";
+        let (mut servers, others): (Vec<_>, Vec<_>) =
+            own.iter().partition(|one| is_server(engine, one, search.url));
+        if servers.is_empty() {
+            return Err(format!(
+                "no service was recognised as a database, and starting them all could repeat a job on your data; {WAY_OUT}"
+            ));
+        }
+        if let Some(job) = others.iter().find(|other| {
+            servers.iter().any(|server| server.required.contains(&other.container.id))
+        }) {
+            return Err(format!(
+                "{} would start {} with the database, which could change your data; expected a database that is up",
+                engine.name, job.container.name
+            ));
+        }
+        let names = |all: &[&Inspected]| {
+            all.iter().map(|one| &*one.container.service).collect::<Vec<_>>().join(", ")
+        };
+        warn_once(&format!(
+            "starting the database ({}); it is stopped again at the end",
+            names(&servers)
+        ));
+        if !others.is_empty() {
+            warn_once(&format!(
+                "these services are not started, since they could change your data: {}",
+                names(&others)
+            ));
+        }
+        // Compose creates a container after those on which it depends.
+        servers.stable_sort_by_key(|server| server.created.clone());
+        self.servers = servers.iter().map(|server| server.container.id.clone()).collect();
+        self.start_servers(engine, own)?;
+        Ok(self)
+    }
+
+    /// Starts those of its servers that do not run, and returns the name of one. A server may exit if another one is not ready yet.
+    pub(super) fn start_servers<'a>(
+        &self,
+        engine: Engine,
+        own: &'a [Inspected],
+    ) -> Result<Option<&'a str>, String> {
+        let mut last = None;
+        for id in &self.servers {
+            if let Some(stopped) =
+                own.iter().find(|one| one.container.id == *id && !one.container.is_running)
+            {
+                run(&[engine.name, "start"], &[id])?;
+                last = Some(&*stopped.container.name);
+            }
+        }
+        Ok(last)
+    }
+
     /// Creates everything first, so that nothing runs before the watchdog knows it.
-    fn create(project: &Project) -> Result<Self, String> {
+    fn create(project: &Project, search: Search<'_>) -> Result<Self, String> {
         if let Some(removed) = project.removed_by_up()? {
             return Err(format!(
                 "starting it would replace the {removed}, which has other settings; expected another name for \
@@ -80,44 +157,108 @@ impl Started {
         );
         let engine = project.engine;
         let before = engine.resources(&[])?;
-        let created = project.compose(&["up", "--no-start", "--no-recreate"]);
+        // Until the ids are known, what is new with the label of the project counts as its own.
+        let mut started = Self::undone_by(removal_by_label(project)?.into_iter())?;
+        project.compose_until(&["up", "--no-start", "--no-recreate"], search.cancel)?;
         let own = project.containers()?.own;
-        let mut used: BTreeSet<_> = own.iter().flat_map(|one| one.resources.clone()).collect();
-        if created.is_err()
-            && let Some(name) = project.name()
-        {
-            // No container may lead to these. The pod of podman-compose has no label.
-            for filter in
-                [format!("label=com.docker.compose.project={name}"), format!("name=^pod_{name}$")]
-            {
-                used.extend(engine.resources(&["--filter", &filter]).unwrap_or_default());
-            }
-        }
+        let used: BTreeSet<_> = own.iter().flat_map(|one| one.resources.clone()).collect();
         let after = engine.resources(&[])?;
         let caused = after.difference(&before).filter(|resource| used.contains(resource));
-        // A container that someone else creates in the meantime may need it, even while that is stopped.
         let removal = |Resource { kind, name }: &Resource| {
-            let (engine, name) = (engine.name, shell_word(name));
-            let users = format!("users=$({engine} ps -aq --filter {kind}={name})");
-            format!(r#"{users} && {{ [ -n "$users" ] || {engine} {kind} rm {name}; }}"#)
+            resource_removal(engine.name, kind, &shell_word(name))
         };
         let ids: Vec<&str> = own.iter().map(|one| &*one.container.id).collect();
         let containers =
             [for_all(project, "stop", &own), Some(container_removal(engine.name, &ids))];
-        let started = Self::undone_by(containers.into_iter().flatten().chain(caused.map(removal)))?;
-        created?;
-        project.compose(&["up", "-d", "--no-recreate"])?;
+        started.set_undo(containers.into_iter().flatten().chain(caused.map(removal)))?;
+        // An empty database may need the jobs, for example to form its replica set.
+        if has_data(engine, &own, &before, search) {
+            if search.is_inspection {
+                return started.with_servers(engine, &own, search);
+            }
+            warn_once("the project has data, and any of its jobs will run again");
+        }
+        project.compose_until(&["up", "-d", "--no-recreate"], search.cancel)?;
         Ok(started)
     }
 
     fn undone_by(commands: impl Iterator<Item = String>) -> Result<Self, String> {
+        let mut started = Self { undo: String::new(), watchdog: None, servers: Vec::new() };
+        started.set_undo(commands)?;
+        Ok(started)
+    }
+
+    fn set_undo(&mut self, commands: impl Iterator<Item = String>) -> Result<(), String> {
         let lines: Vec<_> = commands.map(|command| command + " > /dev/null || status=1").collect();
         let undo = format!("status=0\n{}\nexit $status", lines.join("\n"));
         // If the harness dies, the watchdogs of its faults first start containers again.
         let watchdog =
             Watchdog::start(Path::new("/dev/null"), &format!("sleep 5; {undo}"), &[], &[]);
-        Ok(Self { undo, watchdog: Some(watchdog.map_err(|error| error.to_string())?) })
+        let earlier = self.watchdog.replace(watchdog.map_err(|error| error.to_string())?);
+        earlier.into_iter().for_each(Watchdog::dismiss);
+        self.undo = undo;
+        Ok(())
     }
+}
+
+/// Whether new containers have storage that is older than they are.
+fn has_data(
+    engine: Engine,
+    own: &[Inspected],
+    before: &BTreeSet<Resource>,
+    search: Search<'_>,
+) -> bool {
+    let mut volumes =
+        own.iter().flat_map(|one| &one.resources).filter(|resource| resource.kind == "volume");
+    if volumes.any(|volume| before.contains(volume) || !engine.is_plain_volume(&volume.name)) {
+        return true;
+    }
+    if own.iter().all(|one| one.bind_mounts.is_empty()) {
+        return false;
+    }
+    // An application often mounts its source code, which is no data.
+    let mut servers: Vec<&Inspected> =
+        own.iter().filter(|one| is_server(engine, one, search.url)).collect();
+    if servers.is_empty() {
+        servers = own.iter().collect();
+    }
+    let is_elsewhere = Host::of(engine, own) != Ok(Host::Local);
+    servers
+        .iter()
+        .flat_map(|server| &server.bind_mounts)
+        .any(|path| is_elsewhere || may_have_data(path))
+}
+
+/// A container that someone else creates in the meantime may need the resource, even while that container is stopped.
+fn resource_removal(engine: &str, kind: &str, name: &str) -> String {
+    let users = format!("users=$({engine} ps -aq --filter {kind}={name})");
+    format!(r#"{users} && {{ [ -n "$users" ] || {engine} {kind} rm {name}; }}"#)
+}
+
+/// Commands that remove whatever gets the label of the project from now on, except containers that have been started.
+fn removal_by_label(project: &Project) -> Result<Vec<String>, String> {
+    let engine = project.engine.name;
+    let name = project.name();
+    let label = format!("--filter label=com.docker.compose.project={name}");
+    let for_new = |list: &str, only: &str, removal: &str| {
+        let old = output(shell(list, &[]), UNDO_MAX)?.replace('\n', " ");
+        let old = shell_word(format!(" {old} "));
+        Ok::<_, String>(format!(
+            r#"for id in $({list}{only}); do case {old} in *" $id "*) ;; *) {removal} ;; esac; done"#
+        ))
+    };
+    // Podman refuses to remove a container on which another depends. It alone has `--depend`.
+    let removal = format!("{engine} rm -v $id || {engine} rm -v --depend --ignore $id");
+    let mut commands =
+        vec![for_new(&format!("{engine} ps -aq {label}"), " --filter status=created", &removal)?];
+    // The pod of podman-compose has no label, and Docker has no pods.
+    let pods = format!("{engine} pod ps -q --filter 'name=^pod_{name}$'");
+    commands.extend(for_new(&pods, "", &resource_removal(engine, "pod", "$id")));
+    for kind in ["network", "volume"] {
+        let list = format!("{engine} {kind} ls --format '{{{{.Name}}}}' {label}");
+        commands.push(for_new(&list, "", &resource_removal(engine, kind, "$id"))?);
+    }
+    Ok(commands)
 }
 
 impl Drop for Started {
