@@ -49,7 +49,8 @@ shard() {
     option known "${NIGHT_KNOWN-}"
     option regressions "${NIGHT_REGRESSIONS-}"
     option label "${NIGHT_LABEL-}"
-    [ "${NIGHT_SUDO-}" != true ] || as_root=(sudo --preserve-env env "PATH=$PATH")
+    # Ubuntu's sudo only keeps the variables that are named.
+    [ "${NIGHT_SUDO-}" != true ] || as_root=(sudo --preserve-env="$(compgen -e | paste -sd , -)" env "PATH=$PATH")
     "${as_root[@]}" quorate torture "${workloads[@]}" "${words[@]}" "${arguments[@]}" \
         --shard "$1/$2" --seed-from "$(< "$kit/seed")" --store "$dir/part-$1" --archive "$kit/archive" || status=$?
     [ "${NIGHT_SUDO-}" != true ] || sudo chown --recursive "$(id -u):$(id -g)" "$dir"

@@ -109,7 +109,7 @@ def test_bad_input_fails_and_saves_no_archive(start, github):
 
 
 def test_setup_and_sudo_precede_a_shard(start, tmp_path):
-    program(tmp_path / "bin/sudo", 'echo "sudo $*"; [ "$1" != --preserve-env ] || shift; exec "$@"')
+    program(tmp_path / "bin/sudo", 'echo "sudo $*"; case $1 in --preserve-env=*PATH*) shift; esac; exec "$@"')
     run = start(shards=1, sudo=True, setup="quorate --version\ncp consistency/store.toml made.toml", workloads="made.*")
     assert (run.job("prepare"), run.shards()) == (0, [0])
     assert " quorate torture made.toml " in run.log

@@ -47,3 +47,20 @@ def test_a_release_is_downloaded_once(tmp_path, server):
     for _ in range(2):
         assert f"quorate {VERSION} " in call(["bash", "-ec", script], tmp_path, variables).stdout
     assert len(server.requests) == 1
+
+
+def test_a_build_from_source_leaves_its_url_in_no_cached_file(tmp_path):
+    source = tmp_path / "hunter2/quorate"
+    write(source / "Cargo.toml", '[package]\nname = "quorate"\nversion = "1.0.0"\nedition = "2021"\n')
+    write(source / "src/main.rs", "fn main() {}")
+    commit = "git init && git add . && git -c user.name=test -c user.email=test@localhost commit -m all"
+    assert call(["sh", "-c", commit], source, dict(os.environ)).returncode == 0
+    init(tmp_path, "etcd")
+    steps = documents(tmp_path / JOB)[0]["jobs"]["quorate"]["steps"]
+    script = next(step["run"] for step in steps if "run" in step).replace("command -v quorate", "false")
+    variables = {"QUORATE_SOURCE": source.as_uri(), "GITHUB_PATH": "paths", "CARGO_HOME": str(tmp_path / "cargo")}
+    done = call(["bash", "-ec", script], tmp_path, os.environ | variables)
+    assert done.returncode == 0, done.stdout
+    files = [path for path in (tmp_path / ".quorate").rglob("*") if path.is_file()]
+    assert [path.name for path in files] == ["quorate"]
+    assert b"hunter2" not in files[0].read_bytes()

@@ -9,16 +9,17 @@ use serde_json::Value;
 
 use super::{Subject, WORKLOAD};
 
-/// A runner that has Quorate needs no source. The folder `.quorate` is cached.
+/// A runner that has Quorate needs no source. The folder `.quorate/bin` is cached. Without `--no-track`, Cargo would write
+/// the URL, and any token in it, beside that folder.
 const INSTALL: &str = r#"export PATH="$PATH:$PWD/.quorate/bin"
 mkdir -p .quorate/bin
 command -v quorate || case ${QUORATE_SOURCE:?set it to the URL of a release of Quorate, or to its Git URL} in
   *.tar.gz | *.tar.gz\?*) curl -fsSL --retry 3 "$QUORATE_SOURCE" | tar -xz --strip-components 1 -C .quorate/bin ;;
-  *) cargo install --locked --root .quorate --git "$QUORATE_SOURCE" quorate ;;
+  *) cargo install --locked --no-track --root .quorate --git "$QUORATE_SOURCE" quorate ;;
 esac"#;
-/// Partitions need root.
-const AS_ROOT: &str =
-    r#"as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo -E env "PATH=$PATH" "$@"; fi; }"#;
+/// Partitions need root. A Compose file may use any variable, and Ubuntu's `sudo` only keeps those that are named.
+const AS_ROOT: &str = r#"variables() { awk 'BEGIN { for (name in ENVIRON) print name }' | paste -sd , -; }
+as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo --preserve-env="$(variables)" env "PATH=$PATH" "$@"; fi; }"#;
 const NFT: &str =
     "as_root sh -c 'command -v nft || { apt-get update && apt-get install --yes nftables; }'";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -217,7 +218,7 @@ impl Job<'_> {
       - id: cache
         uses: actions/cache/restore@v5
         with:
-          path: .quorate
+          path: .quorate/bin
           key: quorate-{VERSION}-${{{{ runner.arch }}}}-${{{{ hashFiles('{path}') }}}}
       - name: Install Quorate
         run: |
@@ -225,7 +226,7 @@ impl Job<'_> {
       - if: steps.cache.outputs.cache-hit != 'true'
         uses: actions/cache/save@v5
         with:
-          path: .quorate
+          path: .quorate/bin
           key: ${{{{ steps.cache.outputs.cache-primary-key }}}}"#
         );
         let gate = format!(
@@ -300,7 +301,7 @@ quorate-explain:
     - if: $CI_PIPELINE_SOURCE == "schedule" || $CI_PIPELINE_SOURCE == "web"
   cache:
     key: {{ prefix: quorate-{VERSION}, files: [{path}] }}
-    paths: [.quorate]
+    paths: [.quorate/bin]
     when: always
   before_script:
     - |
