@@ -8,8 +8,10 @@ mod index;
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use index::{Entry, read};
+use libtest_mimic::{Arguments, Trial};
 use quorate_checker::{Budget, Certificate, HistoryOptions, LoadedHistory, Verdict};
 
 /// Checks a history, verifies the certificate, and returns the verdict.
@@ -31,7 +33,6 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-#[test]
 fn histories_of_this_project_have_the_expected_verdicts() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../histories");
     let mut count = 0;
@@ -50,14 +51,7 @@ fn histories_of_this_project_have_the_expected_verdicts() {
     assert!(count >= 8, "only {count} histories");
 }
 
-#[test]
-fn histories_of_other_projects_have_the_expected_verdicts() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/corpus");
-    let Some(entries) = index::entries(&root) else {
-        // The one skip that CI allows: the corpus is not part of the repository.
-        println!("skipped: needs a corpus of other projects' histories beside the project");
-        return;
-    };
+fn histories_of_other_projects_have_the_expected_verdicts(entries: Vec<Entry>) {
     let mut count = 0;
     for Entry { path, reading, expected } in entries {
         let recorded = read(&path, None, &reading);
@@ -68,4 +62,26 @@ fn histories_of_other_projects_have_the_expected_verdicts() {
         count += 1;
     }
     assert!(count > 0, "the index names no history");
+}
+
+fn main() -> ExitCode {
+    let mut trials =
+        vec![Trial::test("histories_of_this_project_have_the_expected_verdicts", || {
+            histories_of_this_project_have_the_expected_verdicts();
+            Ok(())
+        })];
+    // The one skip that CI allows: the corpus is not part of the repository.
+    let corpus = index::entries(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/corpus"));
+    let is_missing = corpus.is_none();
+    let of_others = Trial::test("histories_of_other_projects_have_the_expected_verdicts", || {
+        histories_of_other_projects_have_the_expected_verdicts(
+            corpus.ok_or("needs a corpus beside the project")?,
+        );
+        Ok(())
+    });
+    // The nights also run ignored tests, through nextest.
+    if !is_missing || std::env::var_os("NEXTEST").is_none() {
+        trials.push(of_others.with_ignored_flag(is_missing));
+    }
+    libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
 }

@@ -13,10 +13,11 @@ use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
 use quorate_engine::workloads::{File, RunSpec};
 use quorate_output::report::{calibrated, calibrated_json};
 
+use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
 use super::live;
 use super::number::{number, number_in};
-use super::output::{OutputArgs, replace_file};
+use super::output::OutputArgs;
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, find_named};
@@ -73,8 +74,8 @@ pub(super) struct CalibrateArgs {
     #[arg(long = "seed", alias = "seed-from", value_name = "SEED", default_value = "1")]
     seed_from: Seed,
     /// Save the result for `quorate torture --calibration`.
-    #[arg(long, value_name = "FILE")]
-    save: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Calibration.option())]
+    save: Option<OutputFile>,
     #[command(flatten)]
     output: OutputArgs,
     /// Bugs that the program has if `--bug NAME` is added to its command.
@@ -189,7 +190,7 @@ pub(super) fn calibrate(args: &CalibrateArgs) -> Result<Exit> {
         }
         Some(path) => {
             let text = serde_json::to_string_pretty(&power)? + "\n";
-            replace_file(path, &text)?;
+            path.write_view(|| text);
         }
         None => {}
     }

@@ -1,13 +1,11 @@
 //! `quorate check`.
 
 use std::fmt::Write as _;
-use std::fs::File;
-use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::{Args, FromArgMatches as _};
 use quorate_checker::{
     Assessment, Budget, Caveat, Conclusion, Decision, Engine, Finding, Gap, Isolation, KeyResult,
@@ -29,6 +27,7 @@ use serde_json::{Value, json};
 use super::Exit;
 use super::budget::BudgetArgs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
+use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::{Interrupt, while_reading};
 use super::next::{Next, ended, for_budget};
 use super::output::{CiArgs, OutputArgs};
@@ -100,8 +99,8 @@ pub(super) struct CheckArgs {
     #[command(flatten)]
     pub(super) output: OutputArgs,
     /// Write the proof to this file; requires a single history.
-    #[arg(long, value_name = "FILE")]
-    certificate: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Certificate.option())]
+    certificate: Option<OutputFile>,
 }
 
 impl CheckArgs {
@@ -189,7 +188,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
                 }
                 results.add(checked);
             }
-            Err(error) if args.files.len() == 1 || super::is_broken_pipe(&error) => {
+            Err(error) if args.files.len() == 1 => {
                 return Err(error);
             }
             Err(error) => {
@@ -273,7 +272,7 @@ impl Results {
             .clone()
             .filter(is_clear)
             .unwrap_or_else(|| Headline::inconclusive("a history cannot be read"));
-        args.ci.write_result(("check", "histories"), &judged, || text.clone())?;
+        args.ci.write_result(("check", "histories"), &judged, || text.clone());
         args.output.print_serialized(
             || documents_json(&self.documents),
             || ended(text, &judged, |line| args.next(&line, &judged)),
@@ -364,7 +363,7 @@ fn check_loaded(args: &CheckArgs, path: &Path, loaded: &Loaded, limits: Limits) 
             json: one.json(),
         }
     } else {
-        all_conditions(args, recorded, examined, limits)?
+        all_conditions(args, recorded, examined, limits)
     };
     Ok(checked(path, loaded, found, limits))
 }
@@ -436,7 +435,7 @@ fn on_isolation(
     };
     let result = std::slice::from_ref(&result);
     if let Some(path) = &args.certificate {
-        write_certificate(path, recorded, Some(level), result)?;
+        write_certificate(path, recorded, Some(level), result);
     }
     let (shown, details, json) = on_level(level, &result[0]);
     let (keys, asked) = (Assessment::of_results(result), CheckedProperty::isolation(level));
@@ -464,11 +463,11 @@ fn all_conditions(
     recorded: &LoadedHistory,
     examined: Vec<Examined>,
     limits: Limits,
-) -> Result<Found> {
+) -> Found {
     let more = args.asks_for_more();
     let (results, hierarchy, staleness) = combined(examined);
     if let Some(path) = &args.certificate {
-        write_certificate(path, recorded, None, &results)?;
+        write_certificate(path, recorded, None, &results);
     }
     let verdict = results.iter().map(KeyResult::verdict).max().unwrap_or(Verdict::Valid);
     let levels = if more { isolation(recorded, results.iter(), limits.budget) } else { Vec::new() };
@@ -485,31 +484,26 @@ fn all_conditions(
         "staleness": more.then(|| StalenessResult::from(&staleness)),
     });
     json["keys"] = keys_json(&results);
-    Ok(Found {
+    Found {
         keys: Assessment::of_results(&results),
         asked: CheckedProperty::of(recorded.object),
         verdict,
         shown: verdict.name().to_owned(),
         details: keys_text(&results) + &details,
         json,
-    })
+    }
 }
 
 fn write_certificate(
-    path: &Path,
+    file: &OutputFile,
     recorded: &LoadedHistory,
     isolation: Option<Isolation>,
     results: &[KeyResult],
-) -> Result<()> {
+) {
     let mut certificate = recorded.certificate();
     certificate.isolation = isolation;
     certificate.keys.extend(results.iter().map(KeyResult::certificate));
-    let write = || {
-        let mut file = BufWriter::new(File::create(path)?);
-        certificate.write(&mut file)?;
-        file.into_inner().map_err(io::IntoInnerError::into_error).map(drop)
-    };
-    write().with_context(|| format!("cannot write {}", path.display()))
+    after_verdict("writing", || file.write_with(&|mut out| certificate.write(&mut out)));
 }
 
 /// What was read of a history.

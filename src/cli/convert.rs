@@ -1,10 +1,9 @@
 //! `quorate convert`.
 
-use std::fs::File;
 use std::io::BufWriter;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use clap::Args;
 use quorate_output::export::convert::{Target, write};
 use quorate_output::report::wrap;
@@ -51,7 +50,7 @@ pub(super) fn convert(args: &ConvertArgs) -> Result<Exit> {
         (format, false) => format,
     };
     let mut source = source::open(from, &file.options(), false)?;
-    let file = File::create_new(to).with_context(|| format!("cannot create {}", to.display()))?;
+    let file = super::files::create_new(to)?;
     let written = write(&mut source, from, format, BufWriter::with_capacity(1 << 18, file));
     if written.is_err() {
         // Do not leave an incomplete history.

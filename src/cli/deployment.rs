@@ -1,6 +1,6 @@
 //! `quorate explain` for a database.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
@@ -15,9 +15,10 @@ use quorate_output::report::{
 
 use super::Exit;
 use super::database::{DatabaseArgs, assignment};
+use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::Interrupt;
 use super::next::{Next, ended, for_gate, for_remedy};
-use super::output::{OutputArgs, append_file, write_file};
+use super::output::OutputArgs;
 use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
 use super::vocabulary::Retyped;
@@ -36,14 +37,14 @@ pub(super) struct QuestionArgs {
     #[arg(long)]
     pub(super) details: bool,
     /// Append a page for a design review to this file; without one, print it instead of the text.
-    #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
-    markdown: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-", value_parser = Kind::Markdown.option())]
+    markdown: Option<OutputFile>,
     /// Also write the result as JUnit XML.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Junit.option())]
+    junit: Option<OutputFile>,
     /// Write a page with a picture of the cluster, on which a click takes nodes down.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]
+    html: Option<OutputFile>,
     #[command(flatten)]
     pub(super) requirements: RequirementArgs,
     #[command(flatten)]
@@ -58,7 +59,7 @@ pub(super) struct Circumstances<'a> {
     pub(super) fail: &'a [String],
     pub(super) reads: f64,
     /// The file for a picture of the cluster.
-    pub(super) svg: Option<&'a Path>,
+    pub(super) svg: Option<&'a OutputFile>,
     pub(super) output: OutputArgs,
     /// The analysis of the cluster that simulates these settings, as text to append and as JSON.
     pub(super) model: &'a dyn Fn(&DatabaseConfig) -> Result<(String, serde_json::Value)>,
@@ -134,8 +135,8 @@ impl QuestionArgs {
         let shown = Shown {
             output,
             is_detailed: self.details,
-            markdown: self.markdown.as_deref(),
-            junit: self.junit.as_deref(),
+            markdown: self.markdown.as_ref(),
+            junit: self.junit.as_ref(),
         };
         self.repository.lint(
             database,
@@ -148,16 +149,13 @@ impl QuestionArgs {
         &self,
         explained: &Explained<'_>,
         question: &Question,
-        svg: Option<&Path>,
+        svg: Option<&OutputFile>,
     ) -> Result<()> {
-        if svg.is_none() && self.html.is_none() {
-            return Ok(());
-        }
         let diagram =
             &explained.deployment.diagram(explained.review, question).map_err(Error::msg)?;
         let drawn = Drawn { explained, diagram };
-        svg.map(|path| write_file(path, &drawn.svg())).transpose()?;
-        self.html.as_ref().map_or(Ok(()), |path| write_file(path, &drawn.page()))
+        svg.map(|path| path.write(&drawn.svg())).transpose()?;
+        self.html.as_ref().map_or(Ok(()), |path| path.write(&drawn.page()))
     }
 
     /// Adds what each group misses in a simulation. Returns whether that was complete.
@@ -228,7 +226,7 @@ impl QuestionArgs {
         if let Some(unmet) = answers.unmet.as_mut().filter(|_| self.requirements.needs_simulation())
             && !self.simulate(review, circumstances, unmet)?
         {
-            eprintln!("? Inconclusive: stopped before the simulation was complete");
+            super::print_aside("? Inconclusive: stopped before the simulation was complete");
             return Ok(Exit::Unknown);
         }
         let conclusion = deployment.conclude(review, &answers, &question, asked);
@@ -246,7 +244,7 @@ impl QuestionArgs {
             bail!("--markdown without a file conflicts with --json; expected one of the two");
         }
         if let Some(path) = self.markdown.as_ref().filter(|_| !is_page) {
-            append_file(path, &explained.markdown())?;
+            path.write_view(|| explained.markdown());
         }
         if let Some(path) = &self.junit {
             let name = ("explain", deployment.system.as_str());
@@ -256,9 +254,11 @@ impl QuestionArgs {
                 }
                 None => skipped_junit(name),
             };
-            write_file(path, &junit)?;
+            path.write_view(|| junit);
         }
-        self.draw(&explained, &question, circumstances.svg)?;
+        if circumstances.svg.is_some() || self.html.is_some() {
+            after_verdict("drawing", || self.draw(&explained, &question, circumstances.svg));
+        }
         let search = Search {
             options: circumstances.options,
             deployment,

@@ -11,6 +11,7 @@ use quorate_engine::model::promise::Condition;
 use quorate_engine::runs::judge::{Headline, read_as};
 use quorate_engine::runs::store::{FAILURE, RunDir};
 use quorate_engine::support::escape::shell_path;
+use quorate_engine::support::extra;
 use quorate_output::report::{Subject, VerdictFile};
 
 use super::report::{of_history, of_run, save_page};
@@ -67,8 +68,10 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
 /// Writes `report.html` into the directory of such a run, and returns its result. A finding must be reported even if its
 /// page cannot be written.
 pub(super) fn try_to_write(dir: &Path, title: &str) -> Option<VerdictFile> {
-    let titled = subject(dir).map(|subject| Subject { title: title.to_owned(), ..subject });
-    let written = titled.and_then(|subject| save_page(dir, &subject).map(|_| subject.result));
+    let written = extra::catch("drawing", || {
+        let titled = Subject { title: title.to_owned(), ..subject(dir)? };
+        save_page(dir, &titled).map(|_| titled.result)
+    });
     written.inspect_err(|error| tracing::warn!("{} has no report: {error:#}", dir.display())).ok()
 }
 

@@ -1,9 +1,5 @@
 //! `quorate measure`.
 
-use std::fs::File;
-use std::io::Write as _;
-use std::path::{Path, PathBuf};
-
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_engine::databases::live::{Existing, Mode, Modes, RealCluster};
@@ -19,6 +15,7 @@ use serde_json::json;
 use super::Exit;
 use super::compare::Calibration;
 use super::connect::{TlsArgs, discover_for_test};
+use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
 use super::number::number_in;
 use super::output::OutputArgs;
@@ -62,11 +59,11 @@ pub(super) struct MeasureArgs {
     #[arg(long, value_name = "COUNT", default_value_t = 100, value_parser = number_in(1_u32..=100_000))]
     samples: u32,
     /// Add the round-trip times to this CSV file.
-    #[arg(long, value_name = "FILE")]
-    save: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Latencies.option())]
+    save: Option<OutputFile>,
     /// Also fit the times of simulated nodes to this cluster, and write them to this file for `quorate compare --node-model`.
-    #[arg(long, value_name = "FILE")]
-    save_model: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::NodeModel.option())]
+    save_model: Option<OutputFile>,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -139,10 +136,10 @@ impl MeasureArgs {
 }
 
 /// Adds round-trip times to a table, which gets a header if it is new.
-fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -> Result<()> {
+fn save(path: &OutputFile, from: &str, zones: &[String], measured: &[NodeLatencies]) -> Result<()> {
     const HEADER: &str = "from,to,rtt_ms";
     let in_file = || path.display().to_string();
-    let old = if path.exists() {
+    let old = if path.is_file() {
         quorate_engine::support::text::read(path).with_context(in_file)?
     } else {
         String::new()
@@ -150,10 +147,6 @@ fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -
     let header = old.lines().next().unwrap_or(HEADER);
     if !header.replace(' ', "").eq_ignore_ascii_case(HEADER) {
         bail!("{}: expected a file that starts with {HEADER}", path.display());
-    }
-    // Rows cannot be appended to another encoding.
-    if std::fs::read(path).is_ok_and(|bytes| bytes != old.as_bytes()) {
-        super::output::write_file(path, &old)?;
     }
     let mut text = match old.chars().last() {
         None => format!("{HEADER}\n"),
@@ -166,8 +159,7 @@ fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -
             text += &format!("{from},{zone},{}\n", millis(*time as f64, 3));
         }
     }
-    let mut file = File::options().append(true).create(true).open(path).with_context(in_file)?;
-    file.write_all(text.as_bytes()).with_context(in_file)
+    path.write(&(old + &text))
 }
 
 /// The median and the 99th percentile.
@@ -276,7 +268,7 @@ mod tests {
         let path = dir.path().join("rtt.csv");
         let old = "\u{feff}From,To,RTT_ms\r\na,b,1".encode_utf16().flat_map(u16::to_le_bytes);
         std::fs::write(&path, old.collect::<Vec<_>>()).unwrap();
-        save(&path, "a", &[], &[]).unwrap();
+        save(&OutputFile::unnamed(path.clone(), Kind::Latencies).unwrap(), "a", &[], &[]).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "From,To,RTT_ms\na,b,1\n");
     }
 }

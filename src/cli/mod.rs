@@ -18,6 +18,7 @@ mod doctor;
 mod explain;
 mod failure;
 mod failure_page;
+mod files;
 mod help;
 mod init;
 mod interrupt;
@@ -65,7 +66,6 @@ mod verify;
 mod vocabulary;
 mod workloads;
 mod worlds;
-mod writable;
 
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -243,8 +243,11 @@ pub fn main() -> ExitCode {
     let result = catch_unwind(run);
     locate::release_clusters();
     match result {
+        // A violation matters more than a missing report.
+        Ok(Ok(exit)) if exit != Exit::NotAsExpected && files::is_any_missing() => {
+            ExitCode::from(Exit::BadInput.code())
+        }
         Ok(Ok(exit)) => ExitCode::from(exit.code()),
-        Ok(Err(error)) if is_broken_pipe(&error) => ExitCode::SUCCESS,
         // A node that was being started may have been interrupted, too.
         Ok(Err(error)) if interrupt::was_signalled() => {
             failure::report_error(&format!("interrupted: {error:#}"), Exit::Unknown.code())
@@ -256,7 +259,7 @@ pub fn main() -> ExitCode {
 
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
     compat::release::Release::check_asked().map_err(anyhow::Error::msg)?;
-    writable::refuse_unwritable(matches)?;
+    files::check_outputs(matches)?;
     match command {
         Command::Run(args) => run::run(&args),
         Command::Check(args) => check::check(&args),
@@ -290,14 +293,16 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
 fn completions(shell: clap_complete::Shell) -> anyhow::Result<Exit> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut help::command(), "quorate", &mut script);
-    io::stdout().lock().write_all(&script)?;
+    despite_closed_pipe(io::stdout().lock().write_all(&script))?;
     Ok(Exit::AsExpected)
 }
 
-/// Whether the reader has closed the pipe, as in `quorate … | head`.
-fn is_broken_pipe(error: &anyhow::Error) -> bool {
-    let io_error = error.chain().find_map(|cause| cause.downcast_ref::<io::Error>());
-    io_error.is_some_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
+/// A reader that closes its pipe, as in `quorate … | head`, has seen enough. The command still owes its files and its exit code.
+fn despite_closed_pipe(written: io::Result<()>) -> io::Result<()> {
+    match written {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        other => other,
+    }
 }
 
 fn log_on_stderr(verbose: u8) -> impl tracing::Subscriber + Send + Sync {
@@ -325,8 +330,8 @@ fn log_of_a_node(verbose: u8) {
 /// Prints text, with hidden characters spelled out, and coloured verdict signs on a terminal.
 fn print(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    out.write_all(terminal::painted(&escape::terminal(text)).as_bytes())?;
-    out.flush()
+    let written = out.write_all(terminal::painted(&escape::terminal(text)).as_bytes());
+    despite_closed_pipe(written.and_then(|()| out.flush()))
 }
 
 fn print_json(value: &impl Serialize) -> io::Result<()> {

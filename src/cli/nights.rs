@@ -10,6 +10,7 @@ use quorate_engine::campaigns::nightly::{
     About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
 };
 use quorate_engine::runs::store::replace;
+use quorate_engine::support::extra;
 use quorate_engine::support::time::{Nanos, parse_duration};
 use quorate_output::report::{href, trend_page};
 
@@ -150,7 +151,8 @@ impl Nights<'_> {
                 let report = failure_page::of_finding(Path::new(""), id);
                 dir.join(&report).is_file().then(|| href(&report))
             };
-            let page = trend_page(&Trend::of_ended(archive)?, &report);
+            let page =
+                extra::catch("drawing", || Ok(trend_page(&Trend::of_ended(archive)?, &report)))?;
             replace(&dir.join(PAGE), |out| out.write_all(page.as_bytes()))
         };
         let publish = || {

@@ -1,6 +1,5 @@
 //! Stores and prints the result of a campaign, for `torture` and `merge`.
 
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -14,8 +13,8 @@ use quorate_engine::campaigns::torture::{
     self, CampaignStore, FLOOD, Group, Search, StoredRows, UNAVAILABLE, live,
 };
 use quorate_engine::runs::store::workload_file;
-use quorate_engine::support::escape;
 use quorate_engine::support::time::show_duration;
+use quorate_engine::support::{escape, extra};
 use quorate_engine::workloads::RunSpec;
 use quorate_output::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
@@ -23,6 +22,7 @@ use quorate_output::report::{
 };
 use serde_json::{Value as Json, json};
 
+use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
 use super::next::{Next, ended};
 use super::nights::{Nights, NightsArgs};
@@ -299,7 +299,7 @@ impl OutcomeArgs {
         } else {
             campaign_markdown(workloads, tally, &night.headline) + &report.details()
         };
-        reported.outcome.unsaved.note(self.ci.write(&report.junit(), &markdown));
+        self.ci.write(&report.junit(), &markdown);
         if let Some(error) = reported.outcome.unsaved.0.take_if(|_| exit != Exit::NotAsExpected) {
             return Err(error);
         }
@@ -310,9 +310,8 @@ impl OutcomeArgs {
             })
         };
         if let Err(error) = self.output.print(|| reported.json(), text) {
-            // Nobody has seen the findings. Without its summary, the next night reports them. A reader such as `head`
-            // has only seen enough.
-            let is_unseen = exit == Exit::NotAsExpected && error.kind() != ErrorKind::BrokenPipe;
+            // Nobody has seen the findings. Without its summary, the next night reports them.
+            let is_unseen = exit == Exit::NotAsExpected;
             reported.place.iter().filter(|_| is_unseen).try_for_each(|it| Night::reopen(it))?;
             return Err(error.into());
         }
@@ -373,13 +372,16 @@ fn saved(
     let whole = format!("{name}-{finding}-{seed}.toml");
     let whole = store.save(&whole, &workload_file::text(&drawn, Some(seed)))?;
     let story = Progress::during_steps("shrinking", quiet, |describe| {
-        shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, describe)
+        extra::attempt("shrinking", || {
+            Ok(shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, describe))
+        })?
     });
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
+        let file = OutputFile::in_store(path.clone(), Kind::Workload);
         if story.script.is_some() {
-            super::script::save(&story, path.clone())?;
+            super::script::save(&story, Some(&file))?;
         } else {
-            super::output::replace_file(&path, &workload_file::text(&story, Some(seed)))?;
+            file.write(&workload_file::text(&story, Some(seed)))?;
         }
         return Ok(Some(again(&path)));
     }

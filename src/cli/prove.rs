@@ -11,12 +11,13 @@ use quorate_engine::campaigns::prove::{
 use quorate_engine::model::promise::Condition;
 use quorate_engine::runs::judge::{Headline, in_words};
 use quorate_engine::support::wording::plural;
-use quorate_engine::workloads::{Expectation, File, Overrides, RunSpec, slug};
+use quorate_engine::workloads::{Expectation, File, Overrides, RunSpec};
 use quorate_output::report::{configuration, counted, entry, wrap};
 use serde_json::{Value, json};
 
 use super::Exit;
 use super::database::DatabaseArgs;
+use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::Interrupt;
 use super::next::{Next, ended};
 use super::number::number;
@@ -86,8 +87,8 @@ pub(super) struct ProveArgs {
     #[arg(long, value_name = "OUTCOME")]
     expect: Option<String>,
     /// File for the counterexample, with its picture next to it as .svg (default: named after the workload).
-    #[arg(long, value_name = "FILE")]
-    save: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Workload.option())]
+    save: Option<OutputFile>,
     #[command(flatten)]
     ci: CiArgs,
     #[command(flatten)]
@@ -179,7 +180,8 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
         true
     });
     drop(progress);
-    let saved = saved(args, &proof.end)?;
+    let saved = violation(&proof.end)
+        .and_then(|found| after_verdict("writing", || save(&found.workload, args.save.as_ref())));
     let headline = headline(&question, &proof);
     let json = || as_json(args, &question, &headline, &proof, saved.as_ref());
     let text = || as_text(args, &question, &headline, &proof, saved.as_ref());
@@ -188,7 +190,7 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
         Some(_) => text(),
         None => ended(text(), &headline, |line| next(args, &question, &proof, &line)),
     })?;
-    args.ci.write_result(("prove", &question.workload.name), &headline, text)?;
+    args.ci.write_result(("prove", &question.workload.name), &headline, text);
     Ok(Exit::of_headline(&headline))
 }
 
@@ -295,14 +297,6 @@ fn violated(found: &Counterexample, guaranteed: Condition, as_expected: bool) ->
         format!("Not linearizable: {anomaly} after {after} (not guaranteed)")
     };
     Headline::violated(text, as_expected)
-}
-
-/// Saves the counterexample as a workload, if there is one.
-fn saved(args: &ProveArgs, end: &End) -> Result<Option<Saved>> {
-    let Some(found) = violation(end) else { return Ok(None) };
-    let here = || PathBuf::from(format!("{}.toml", slug(&found.workload.name)));
-    let path = args.save.clone().unwrap_or_else(here);
-    Ok(Some(save(&found.workload, path)?))
 }
 
 fn as_text(

@@ -1,7 +1,5 @@
 //! `quorate recommend`.
 
-use std::path::PathBuf;
-
 use anyhow::{Error, Result, bail};
 use clap::Args;
 use quorate_engine::campaigns::compare::verdict::Compared;
@@ -15,9 +13,10 @@ use quorate_output::report::{Background, ComparisonReport, PageAnswer, Recommend
 
 use super::Exit;
 use super::database::{DatabaseArgs, all_settings};
+use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
 use super::next::{ended, for_requirements};
-use super::output::{CiArgs, OutputArgs, write_file};
+use super::output::{CiArgs, OutputArgs};
 use super::requirements::{RequirementArgs, share, simulate};
 
 const EXAMPLES: &str = "Examples:
@@ -55,8 +54,8 @@ pub(super) struct RecommendArgs {
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Vec<String>,
     /// Also write an HTML page with the Pareto front and all measurements.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]
+    html: Option<OutputFile>,
     #[command(flatten)]
     ci: CiArgs,
     #[command(flatten)]
@@ -177,22 +176,21 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         let chosen =
             ranked.first().filter(|best| best.missed.is_empty()).map(|best| best.candidate);
         let answer = Some(PageAnswer::of_text(&advice, chosen).with_losses(&ranked, &candidates));
-        write_file(
-            path,
-            &Compared::with(&plan, &comparison, |compared| {
+        path.write_view(|| {
+            Compared::with(&plan, &comparison, |compared| {
                 ComparisonReport(Compared {
                     provenance: Some(&super::compare::provenance()),
                     ..compared
                 })
                 .page(answer)
-            }),
-        )?;
+            })
+        });
     }
     let (headline, text) = (recommendation.headline(), || recommendation.text(&background));
     args.output.print(
         || recommendation.json(&background),
         || ended(text(), &headline, |line| for_requirements(&line, &theory)),
     )?;
-    args.ci.write_result(("recommend", &deployment.system), &headline, text)?;
+    args.ci.write_result(("recommend", &deployment.system), &headline, text);
     Ok(Exit::of_headline(&headline))
 }

@@ -306,7 +306,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     for (run, id) in results.iter().filter_map(|test| Some((test.run.as_deref()?, &test.id))) {
         super::failure_page::write(run, id);
     }
-    args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results))?;
+    args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results));
     let json = || json!({ "version": 1, "headline": headline, "regressions": results });
     let text = || {
         let mut text = regressions_text(&headline, &results);

@@ -102,7 +102,7 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
         wrap(&headline.to_string(), 0, 2) + &details + &RecordedRun::of(dir.path()).text()
     };
     args.output.print(json, text)?;
-    args.ci.write_result(("replay", "same history"), &headline, text)?;
+    args.ci.write_result(("replay", "same history"), &headline, text);
     Ok(Exit::of_headline(&headline))
 }
 

@@ -23,12 +23,12 @@ use quorate_output::report::{
 };
 
 use super::budget::BudgetArgs;
-use super::output::{CiArgs, write_file};
+use super::files::{Kind, OutputFile, is_same_file};
+use super::output::CiArgs;
 use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::replay::why_not_repeatable;
 use super::source::{self, load};
-use super::writable::try_file;
 use super::{Exit, failure_page, print};
 
 const EXAMPLES: &str = "Examples:
@@ -57,8 +57,8 @@ pub(super) struct ReportArgs {
     #[arg(required = true, value_name = "RUN|CAMPAIGN|HISTORY")]
     paths: Vec<PathBuf>,
     /// File for the page (default: report.html in the directory of one run or campaign, or in the current directory).
-    #[arg(short, long, value_name = "FILE")]
-    output: Option<PathBuf>,
+    #[arg(short, long, value_name = "FILE", value_parser = Kind::Page.option())]
+    output: Option<OutputFile>,
     /// Show the page in a web browser. `quorate report` alone does that on a terminal.
     #[arg(long)]
     open: bool,
@@ -92,8 +92,11 @@ pub(super) fn report(args: &ReportArgs) -> Result<Exit> {
         [dir] if dir.is_dir() => dir.join("report.html"),
         _ => PathBuf::from("report.html"),
     };
-    let path = args.output.as_ref().unwrap_or(&beside);
-    try_file(path).with_context(|| path.display().to_string())?;
+    let path = &match &args.output {
+        Some(file) => file.clone(),
+        None => OutputFile::unnamed(beside.clone(), Kind::Page)
+            .map_err(|error| anyhow::anyhow!("{error:#}; name another file with -o FILE"))?,
+    };
     let exit = match (
         paths.iter().find(|path| has_nights(path)),
         paths.iter().find(|path| !has_nights(path)),
@@ -130,31 +133,31 @@ fn open_in_browser(page: &Path) {
 }
 
 /// Writes the page of a run to another file, with links that lead from there to the files of the run.
-pub(super) fn copy_page(dir: &Path, path: &Path) -> Result<()> {
+pub(super) fn copy_page(dir: &Path, path: &OutputFile) -> Result<()> {
     let subject = if failure_page::is_failure(dir) {
         failure_page::subject(dir)?
     } else {
         of_run(&RunDir::open(dir)?)?
     };
-    write_file(path, &page_with(&subject, &contexts(dir, &relative(dir, path)?, &subject)))
+    path.write(&page_with(&subject, &contexts(dir, &relative(dir, path)?, &subject)))
 }
 
 /// Writes the page of campaigns or an archive. The files for continuous integration are those of the latest night.
-fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
+fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &OutputFile) -> Result<Exit> {
     let trend = Trend::read(dirs)?;
     let night =
         trend.nights.last().with_context(|| format!("{} has no nights yet", dirs[0].display()))?;
-    let report = |id: &str| {
+    let link = |id: &str| {
         let reports = dirs.iter().rev().map(|dir| failure_page::of_finding(dir, id));
         reports.filter_map(|report| relative(&report, path).ok()).map(|report| href(&report)).next()
     };
-    write_file(path, &trend_page(&trend, &report))?;
     let folders = dirs.iter().map(|dir| dir.join(FINDINGS));
     let has_all =
         |folder: &PathBuf| night.seen().all(|it| folder.join(format!("{}.toml", it.id)).exists());
     let folder = folders.rev().find(has_all).unwrap_or_default();
     let report = NightReport { night, saved: &trend.saved, folder: &folder };
-    args.ci.write(&report.junit(), &report.markdown())?;
+    args.ci.write(&report.junit(), &report.markdown());
+    path.write(&trend_page(&trend, &link))?;
     print(&format!(
         "{}: {}\n{}",
         path.display(),
@@ -165,7 +168,7 @@ fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
 }
 
 /// Writes a page that lists runs. One that was not checked is listed as inconclusive.
-fn of_runs(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
+fn of_runs(args: &ReportArgs, dirs: &[&Path], path: &OutputFile) -> Result<Exit> {
     let mut runs = Vec::new();
     for dir in dirs {
         ensure!(
@@ -191,10 +194,10 @@ fn of_runs(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
             report: report.map(|report| relative(&report, path)).transpose()?,
         });
     }
-    write_file(path, &runs_page(&runs))?;
     let summaries: String =
         runs.iter().map(|run| markdown(&run.name, &run.result) + "\n").collect();
-    args.ci.write(&runs_junit(&runs), &summaries)?;
+    args.ci.write(&runs_junit(&runs), &summaries);
+    path.write(&runs_page(&runs))?;
     let lines = runs.iter().map(|run| format!("{}: {}\n", fit(&run.name), one_line(&run.result)));
     print(&format!("{}{}: {} runs\n", lines.collect::<String>(), path.display(), runs.len()))?;
     Ok(Exit::AsExpected)
@@ -209,7 +212,7 @@ fn relative(file: &Path, page: &Path) -> Result<PathBuf> {
 }
 
 /// Writes the report of one run or history to `path`. `beside` is its default.
-fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Result<Exit> {
+fn of_one(args: &ReportArgs, source: &Path, path: &OutputFile, beside: &Path) -> Result<Exit> {
     let is_run = source.is_dir();
     let subject = if !is_run {
         of_history(
@@ -223,6 +226,8 @@ fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Resul
     } else {
         of_run(&RunDir::open(source)?)?
     };
+    let Subject { title, result, .. } = &subject;
+    args.ci.write(&junit(title, result), &markdown(title, result));
     // The logs are beside a history that a run has recorded.
     let dir = if is_run {
         Some(source)
@@ -245,10 +250,8 @@ fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Resul
             ));
         }
         Some(_) => replace(beside, |out| out.write_all(page.as_bytes()))?,
-        None => write_file(path, &page)?,
+        None => path.write(&page)?,
     }
-    let Subject { title, result, .. } = &subject;
-    args.ci.write(&junit(title, result), &markdown(title, result))?;
     print(&format!(
         "{}: {}\n{}",
         path.display(),
@@ -256,10 +259,6 @@ fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Resul
         Document::from(result).details()
     ))?;
     Ok(Exit::AsExpected)
-}
-
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
 
 /// `base` is the path from the page to the directory of the run.

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 use quorate_engine::explain::{Accepted, Checkout, Lint};
-use quorate_engine::runs::store::replace;
 use quorate_engine::workloads::Caveats;
 use quorate_output::report::{Document, Linted, required};
 
 use super::database::DatabaseArgs;
+use super::files::{Kind, OutputFile, edit};
 use super::next::{Next, ended};
-use super::output::{OutputArgs, append_file, write_file};
+use super::output::OutputArgs;
 use super::vocabulary::Retyped;
 use super::{Exit, print};
 
@@ -30,8 +30,8 @@ pub(super) struct RepositoryArgs {
     #[arg(long, requires = "deployment", conflicts_with = "json")]
     annotations: bool,
     /// Also write the findings as SARIF.
-    #[arg(long, value_name = "FILE", requires = "deployment")]
-    sarif: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", requires = "deployment", value_parser = Kind::Sarif.option())]
+    sarif: Option<OutputFile>,
 }
 
 /// How the findings are shown.
@@ -39,8 +39,8 @@ pub(super) struct RepositoryArgs {
 pub(super) struct Shown<'a> {
     pub(super) output: OutputArgs,
     pub(super) is_detailed: bool,
-    pub(super) markdown: Option<&'a Path>,
-    pub(super) junit: Option<&'a Path>,
+    pub(super) markdown: Option<&'a OutputFile>,
+    pub(super) junit: Option<&'a OutputFile>,
 }
 
 impl RepositoryArgs {
@@ -83,7 +83,7 @@ impl RepositoryArgs {
         shown: Shown<'_>,
     ) -> Result<Exit> {
         let folder = database.folder()?;
-        let is_page = shown.markdown == Some(Path::new("-"));
+        let is_page = shown.markdown.is_some_and(|file| file.as_os_str() == "-");
         if is_page && shown.output.json {
             bail!("--markdown without a file conflicts with --json; expected one of the two");
         }
@@ -111,8 +111,8 @@ impl RepositoryArgs {
                 lint.accept_all(&head, base.as_ref(), &text, reason).map_err(Error::msg)?;
             accepted = parse(&longer)?;
             if longer != text {
-                replace(&path, |out| out.write_all(longer.as_bytes()))?;
-                eprintln!("wrote {}; review it, and commit it", path.display());
+                edit(&path, &longer)?;
+                super::print_aside(&format!("wrote {}; review it, and commit it", path.display()));
             }
         }
         let report = lint.report(&head, base.as_ref(), &accepted);
@@ -123,18 +123,17 @@ impl RepositoryArgs {
             is_detailed: shown.is_detailed,
         };
         if let Some(path) = shown.junit {
-            write_file(
-                path,
-                &Document::new(&linted.verdict(), Caveats::NONE)
+            path.write_view(|| {
+                Document::new(&linted.verdict(), Caveats::NONE)
                     .with_body(&linted.text())
-                    .junit(("explain", "repository")),
-            )?;
+                    .junit(("explain", "repository"))
+            });
         }
         if let Some(path) = &self.sarif {
-            write_file(path, &format!("{:#}\n", linted.sarif()))?;
+            path.write_view(|| format!("{:#}\n", linted.sarif()));
         }
         if let Some(path) = shown.markdown.filter(|_| !is_page) {
-            append_file(path, &linted.markdown())?;
+            path.write_view(|| linted.markdown());
         }
         let accept = |line: Retyped| {
             let purpose = "Correct the files as described above. Or accept these findings, so that only new ones fail";

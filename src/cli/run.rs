@@ -27,6 +27,7 @@ use self::watch::Watch;
 use super::Exit;
 use super::budget::BudgetArgs;
 use super::database::Modelled;
+use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::{CiArgs, OutputArgs};
@@ -107,8 +108,8 @@ pub(super) struct RunArgs {
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
     /// Also copy the page of the run to this file.
-    #[arg(long, value_name = "FILE", conflicts_with = "record_only")]
-    html: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", conflicts_with = "record_only", value_parser = Kind::Page.option())]
+    html: Option<OutputFile>,
     /// Also print the result for each consistency model, and all figures on staleness.
     #[arg(long)]
     details: bool,
@@ -158,11 +159,14 @@ impl RunArgs {
     }
 
     /// Writes the files that were asked for, besides those in the directory of the run.
-    fn write_files(&self, dir: &RunDir, workload: &RunSpec, result: &VerdictFile) -> Result<()> {
-        if let Some(path) = &self.html {
-            super::report::copy_page(dir.path(), path)?;
+    fn write_for_ci(&self, workload: &RunSpec, result: &VerdictFile) {
+        self.ci.write(&junit(&workload.name, result), &markdown(&workload.name, result));
+    }
+
+    fn write_page(&self, dir: &RunDir) {
+        if let Some(file) = &self.html {
+            after_verdict("drawing", || super::report::copy_page(dir.path(), file));
         }
-        self.ci.write(&junit(&workload.name, result), &markdown(&workload.name, result))
     }
 
     pub(super) fn resolve(&self) -> Result<Resolved> {

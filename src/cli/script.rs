@@ -1,19 +1,19 @@
 //! Saves and prints the script of a violation.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use quorate_checker::Budget;
 use quorate_engine::runs::judge::judge;
 use quorate_engine::runs::run::simulate;
 use quorate_engine::runs::store::workload_file;
-use quorate_engine::support::escape;
 use quorate_engine::support::rng::Seed;
-use quorate_engine::workloads::RunSpec;
+use quorate_engine::support::{escape, extra};
+use quorate_engine::workloads::{RunSpec, slug};
 use quorate_output::report::{counted, entry, explanation, script_picture};
 use serde::Serialize;
 
-use super::output::replace_file;
+use super::files::{Kind, OutputFile, with_checksum};
 
 /// A script that is only partly shrunk can have a hundred thousand lines.
 const LINES_SHOWN: usize = 300;
@@ -27,13 +27,24 @@ pub(super) struct Saved {
     pub(super) picture: Option<PathBuf>,
 }
 
-/// Saves a workload with a script, and a picture of the violation next to it.
-pub(super) fn save(workload: &RunSpec, path: PathBuf) -> Result<Saved> {
-    replace_file(&path, &workload_file::text(workload, None))?;
-    let Some(svg) = script_picture(workload) else { return Ok(Saved { path, picture: None }) };
-    let picture = path.with_extension("svg");
-    replace_file(&picture, &svg)?;
-    Ok(Saved { path, picture: Some(picture) })
+/// Saves a workload with a script, and a picture of the violation next to it. The default file is named after the workload.
+pub(super) fn save(workload: &RunSpec, file: Option<&OutputFile>) -> Result<Saved> {
+    let text = workload_file::text(workload, None);
+    let (file, text) = match file {
+        Some(file) => (file.clone(), text),
+        None => {
+            let name = format!("{}.toml", slug(&workload.name));
+            (OutputFile::unnamed_or_next(Path::new(&name), Kind::Workload), with_checksum(&text))
+        }
+    };
+    file.write(&text)?;
+    let picture = extra::attempt("drawing", || {
+        let Some(svg) = script_picture(workload) else { return Ok(None) };
+        let picture = OutputFile::unnamed_or_next(&file.with_extension("svg"), Kind::Picture);
+        picture.write(&svg)?;
+        Ok(Some(picture.to_path_buf()))
+    });
+    Ok(Saved { path: file.to_path_buf(), picture: picture.flatten() })
 }
 
 /// The result, the steps and the violations of a saved script as text.

@@ -14,10 +14,11 @@ use quorate_engine::runs::store::RunDir;
 use quorate_engine::support::escape;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::workloads::{Clients, RunSpec, slug};
+use quorate_engine::workloads::{Clients, RunSpec};
 use quorate_output::report::{VerdictFile, configuration, counted, entry, wrap};
 use serde_json::json;
 
+use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
 use super::output::OutputArgs;
 use super::progress::Progress;
@@ -58,8 +59,8 @@ pub(super) struct ShrinkArgs {
     #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration, default_value = "30s")]
     time: Nanos,
     /// File for the result, with its picture next to it as .svg (default: named after the workload).
-    #[arg(long, value_name = "FILE")]
-    save: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Workload.option())]
+    save: Option<OutputFile>,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -92,11 +93,6 @@ impl ShrinkArgs {
             (None, None) => bail!("a workload file needs a seed; expected --seed"),
         }
     }
-
-    /// The file for the result.
-    fn target(&self, result: &RunSpec) -> PathBuf {
-        self.save.clone().unwrap_or_else(|| PathBuf::from(format!("{}.toml", slug(&result.name))))
-    }
 }
 
 /// Shrinks a run without a violation, if some client is unavailable after the last fault.
@@ -120,7 +116,7 @@ fn shrink_stuck(
         }
         return not_shrunk(workload, seed, &Unshrinkable::NoViolation);
     };
-    let saved = save(&smallest, args.target(&smallest))?.path;
+    let saved = save(&smallest, args.save.as_ref())?.path;
     let json = || {
         json!({
             "workload": workload.name,
@@ -279,7 +275,7 @@ fn report(
     shrunk: &Shrunk,
     interrupt: Interrupt,
 ) -> Result<Exit> {
-    let saved = save(&shrunk.workload, args.target(&shrunk.workload))?;
+    let saved = save(&shrunk.workload, args.save.as_ref())?;
     let json = || {
         json!({
             "workload": workload.name,

@@ -51,7 +51,9 @@ pub(super) struct Log;
 impl Write for Log {
     /// Each event is written at once, so no character is cut in two.
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        io::stderr().write_all(escape::terminal(&String::from_utf8_lossy(event)).as_bytes())?;
+        // The logger would report an error on the same stream, and panic when that fails too.
+        let _ =
+            io::stderr().write_all(escape::terminal(&String::from_utf8_lossy(event)).as_bytes());
         Ok(event.len())
     }
 

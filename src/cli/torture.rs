@@ -14,6 +14,7 @@ use quorate_engine::campaigns::torture::{
     self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
 };
 use quorate_engine::support::escape::shell_path;
+use quorate_engine::support::extra;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
 use quorate_engine::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
@@ -203,6 +204,7 @@ impl TortureArgs {
             return Ok((dir, lock));
         }
         let dir = self.store.clone().unwrap_or_else(|| usual_store(plan, nights));
+        CampaignStore::refuse_foreign_files(&dir, &plan.workloads)?;
         let lock = lock_store(&dir)?;
         // A store without its parameters could pass off the runs of any campaign as runs of this one.
         ensure_manifest(&dir, "choose another --store")?;
@@ -312,7 +314,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     if stop != Some(Stop::Interrupted) && unsaved.is_empty() {
         unsaved.note(store.end());
     }
-    unsaved.note(trials.shrink_real_failures(&store, &tally));
+    extra::attempt("shrinking", || trials.shrink_real_failures(&store, &tally));
 
     let missing = stored.lost().or_else(|| store.manifest().missing_runs(&tally, stop));
     let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));

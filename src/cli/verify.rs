@@ -208,6 +208,6 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
             + &loaded.run.text()
     };
     args.output.print(json, text)?;
-    args.ci.write_result(("verify", "certificate"), &headline, text)?;
+    args.ci.write_result(("verify", "certificate"), &headline, text);
     Ok(Exit::of_headline(&headline))
 }

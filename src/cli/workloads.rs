@@ -13,7 +13,8 @@ use quorate_output::report::{counted, entry_at};
 use serde_json::json;
 
 use super::Exit;
-use super::output::{OutputArgs, write_file};
+use super::files::write_new;
+use super::output::OutputArgs;
 use crate::cli::builtin::BuiltIn;
 
 const EXAMPLES: &str = "Examples:
@@ -97,10 +98,7 @@ fn export(dir: &Path) -> Result<u64> {
         if path.exists() {
             continue;
         }
-        let folder = path.parent().unwrap_or(dir);
-        fs::create_dir_all(folder)
-            .with_context(|| format!("cannot create {}", folder.display()))?;
-        write_file(&path, text)?;
+        write_new(&path, text)?;
     }
     Ok(BuiltIn::files().count() as u64)
 }

@@ -1,5 +1,9 @@
 //! The command line: exit codes, output, errors, and files left on disk.
 
+#[macro_use]
+extern crate quorate_test_attribute;
+
+mod after_verdict;
 mod agreement;
 #[cfg(unix)]
 mod awkward_names;
@@ -28,6 +32,8 @@ mod fields;
 mod five_nights;
 mod gate;
 mod histories;
+#[cfg(target_os = "linux")]
+mod install;
 #[cfg(unix)]
 mod interrupted;
 mod letter_case;
@@ -49,6 +55,7 @@ mod nights;
 mod object_storage;
 mod objects;
 mod options;
+mod outputs;
 mod own_logs;
 mod own_quorums;
 #[cfg(feature = "parquet")]
@@ -75,6 +82,7 @@ mod shell;
 mod skip;
 #[cfg(target_os = "linux")]
 mod stated_limits;
+mod sweep;
 mod tables;
 mod time_limit;
 mod transactions;
@@ -84,3 +92,7 @@ mod widths;
 mod workloads;
 
 use shell::{Called, Shell, project};
+
+fn main() -> std::process::ExitCode {
+    skip::run_tests(true)
+}

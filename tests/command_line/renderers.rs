@@ -156,6 +156,10 @@ fn rendering_runs_no_program_of_the_repository_and_downloads_nothing() {
             [overlay("transformers: [p.yaml]"), vec![("base/p.yaml", plugin.to_owned())]].concat(),
             2,
         ),
+        ("", [overlay("transformers: [more]"), vec![
+            ("base/more/kustomization.yaml", "resources: [p.yaml]\n".to_owned()),
+            ("base/more/p.yaml", format!("apiVersion: builtin\nkind: PatchTransformer\nmetadata: {{ name: p }}\npath: '{url}/p.yaml'\n")),
+        ]].concat(), 2),
         ("", vec![("compose.yaml", format!("include: ['{url}/kafka.git']\n"))], 2),
         ("helm", vec![("chart/values.schema.json", json!({ "$ref": url }).to_string())], 0),
         (

@@ -1,6 +1,7 @@
 //! Runs with real processes: crashes, partitions, and cleanup.
 
-#![cfg(target_os = "linux")]
+#[macro_use]
+extern crate quorate_test_attribute;
 
 #[path = "../common/attempts.rs"]
 mod attempts;
@@ -29,3 +30,7 @@ mod survival;
 #[cfg(feature = "tls")]
 mod tls;
 mod world;
+
+fn main() -> std::process::ExitCode {
+    skip::run_tests(cfg!(target_os = "linux"))
+}

@@ -238,8 +238,7 @@ mod at_length {
         is_accused
     }
 
-    #[test]
-    #[ignore = "takes 45 minutes"]
+    #[test(ignore = "takes 45 minutes")]
     fn campaigns_find_six_of_seven_flaws_and_accuse_no_correct_store() {
         if !is_possible() {
             return;
@@ -258,8 +257,7 @@ mod at_length {
         assert!(missed.len() <= 1, "{missed:?}");
     }
 
-    #[test]
-    #[ignore = "takes 15 minutes, and needs Garage"]
+    #[test(ignore = "takes 15 minutes, and needs Garage")]
     fn garage_goes_through_the_guide() {
         if !is_possible() {
             return;

@@ -1,5 +1,8 @@
 //! Reports in a real browser. Screenshots are saved in `target/tmp/report`.
 
+#[macro_use]
+extern crate quorate_test_attribute;
+
 mod browser;
 mod comparisons;
 mod diagrams;
@@ -86,4 +89,8 @@ fn in_browser(act: impl FnOnce(&Browser)) {
         act(&browser);
         assert_eq!(browser.console(), Vec::<String>::new(), "the console is empty");
     }
+}
+
+fn main() -> std::process::ExitCode {
+    skip::run_tests(true)
 }

@@ -1,6 +1,7 @@
 //! Real systems: known verdicts, error messages, and cleanup.
 
-#![cfg(target_os = "linux")]
+#[macro_use]
+extern crate quorate_test_attribute;
 
 mod at_length;
 #[path = "../common/attempts.rs"]
@@ -51,4 +52,8 @@ fn is_there(system: &str) -> bool {
         skip(problem);
     }
     found.is_ok() && left::is_possible()
+}
+
+fn main() -> std::process::ExitCode {
+    skip::run_tests(cfg!(target_os = "linux"))
 }

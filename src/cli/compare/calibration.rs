@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::load::LoadArgs;
 use super::real::RealRows;
+use crate::cli::files::OutputFile;
 use crate::cli::interrupt::Interrupt;
-use crate::cli::output::{OutputArgs, write_file};
+use crate::cli::output::OutputArgs;
 use crate::cli::progress::Progress;
 use crate::cli::run::this_program;
 
@@ -25,6 +26,10 @@ struct Saved {
     system: String,
     #[serde(flatten)]
     nodes: NodeModel,
+}
+
+pub(in crate::cli) fn is_node_model(text: &str) -> bool {
+    serde_json::from_str::<Saved>(text).is_ok()
 }
 
 /// The system that a file is about, and the times of its nodes.
@@ -78,7 +83,7 @@ impl Calibration {
     /// Runs them, and saves the times that fit.
     pub(in crate::cli) fn run(
         self,
-        path: &Path,
+        path: &OutputFile,
         scratch: &Path,
         interrupt: Interrupt,
         output: OutputArgs,
@@ -107,8 +112,7 @@ impl Calibration {
             "the cluster has violated a guarantee; `quorate run --connect` shows how"
         );
         let nodes = results.nodes.context("too few operations succeeded to calibrate the model")?;
-        write_file(
-            path,
+        path.write(
             &(serde_json::to_string_pretty(&Saved { version: VERSION, system, nodes })? + "\n"),
         )
     }

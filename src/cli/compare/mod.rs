@@ -28,10 +28,12 @@ use quorate_output::report::entry;
 pub(super) use session::provenance;
 pub(super) use simulated::{resolve, with_limits};
 
+pub(super) use self::calibration::is_node_model;
 use self::load::LoadArgs;
 use self::simulated::Sizes;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, Factors};
+use super::files::{Kind, OutputFile};
 use super::latencies::measured;
 use super::locate::ContainerArgs;
 use super::number::{number, number_in};
@@ -181,23 +183,23 @@ pub(super) struct CompareArgs {
     #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
     /// Also write all figures as CSV.
-    #[arg(long, value_name = "FILE")]
-    csv: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Table.option())]
+    csv: Option<OutputFile>,
     /// Write names to the CSV unchanged, even if a spreadsheet would take them for formulas.
     #[arg(long, requires = "csv")]
     raw: bool,
     /// Also write an HTML page with the recommendation, charts and all figures.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]
+    html: Option<OutputFile>,
     /// Also write a picture: heat maps over R and W, or the latencies of a database.
-    #[arg(long, value_name = "FILE")]
-    svg: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Picture.option())]
+    svg: Option<OutputFile>,
     /// Also write the latencies of each run as a log of HdrHistogram.
-    #[arg(long, value_name = "FILE")]
-    hdr: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Histograms.option())]
+    hdr: Option<OutputFile>,
     /// Also write what --json prints, as a baseline.
-    #[arg(long, value_name = "FILE")]
-    save: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Baseline.option())]
+    save: Option<OutputFile>,
     /// A file of --save. Exit with 0 if every figure is certainly within the tolerance of it, with 1 if one is certainly not,
     /// and otherwise with 2.
     #[arg(long, value_name = "FILE")]

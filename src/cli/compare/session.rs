@@ -1,6 +1,6 @@
 //! Runs a comparison, shows its progress, and writes its results.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -15,9 +15,9 @@ use quorate_output::report::{ComparisonReport, HDR_HEADER, command_entry, entry,
 
 use super::CompareArgs;
 use crate::cli::failure::without_passwords;
+use crate::cli::files::{Kind, OutputFile, after_verdict, is_same_file};
 use crate::cli::interrupt::Interrupt;
 use crate::cli::next::{Next, ended, for_requirements};
-use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, print};
@@ -53,19 +53,6 @@ fn gate(args: &CompareArgs, planned: Compared<'_>) -> Result<(Option<Gate>, Opti
         }
         (None, false) => return Ok((None, None)),
         _ => {}
-    }
-    let is_baseline =
-        |path: &&PathBuf| args.baseline.as_ref().is_some_and(|it| is_same_file(it, path));
-    if let Some(path) = [&args.csv, &args.html, &args.svg, &args.hdr]
-        .into_iter()
-        .flatten()
-        .chain(args.ci.paths())
-        .find(is_baseline)
-    {
-        bail!(
-            "{} is the baseline, and would be overwritten; expected another name",
-            path.display()
-        );
     }
     let rounds_most = args.max_rounds.unwrap_or(LOOKS * plan.rounds);
     if rounds_most < plan.rounds {
@@ -111,23 +98,28 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     let compared = Compared { results: &results, ..planned };
     let regressions = Regressions::of(compared, baseline.as_ref());
     let compared = Compared { regressions: regressions.as_ref(), ..compared };
-    let history = results.violation.as_ref().map(|_| save_violation(args, compared)).transpose()?;
+    let history = results
+        .violation
+        .as_ref()
+        .and_then(|_| after_verdict("writing", || save_violation(args, compared)));
     let report = ComparisonReport(compared);
     let json = || {
         let mut json = report.json();
         json["violating_history"] = history.as_ref().map(|path| path.display().to_string()).into();
         json
     };
-    let files: [(&Option<PathBuf>, &dyn Fn() -> String); 3] = [
+    let files: [(&Option<OutputFile>, &dyn Fn() -> String); 3] = [
         (&args.csv, &|| report.csv(if args.raw { escape::raw_csv_cell } else { escape::csv_cell })),
         (&args.html, &|| report.page(None)),
         (&args.svg, &|| report.picture()),
     ];
-    for (path, contents) in files {
-        path.iter().try_for_each(|path| write_file(path, &contents()))?;
+    for (file, contents) in files {
+        if let Some(file) = file {
+            file.write_view(contents);
+        }
     }
     let saved = args.save.as_ref().map(|path| saved_as(path, args.baseline.as_deref(), compared));
-    saved.iter().try_for_each(|path| replace_file(path, &format!("{:#}\n", json())))?;
+    let saved = saved.filter(|file| file.write_view(|| format!("{:#}\n", json())));
     let text = |is_detailed: bool| {
         let mut text = if is_detailed { report.table() } else { report.brief() };
         if let Some(path) = saved.as_ref().filter(|_| saved == args.save) {
@@ -155,7 +147,7 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     args.output.print(json, || {
         ended(text(args.details), &compared.headline(), |line| next(compared, &line))
     })?;
-    args.ci.write_result(("compare", "comparison"), &compared.headline(), || text(true))?;
+    args.ci.write_result(("compare", "comparison"), &compared.headline(), || text(true));
     Ok(Exit::of_headline(&compared.headline()))
 }
 
@@ -180,13 +172,9 @@ fn next(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
     }
 }
 
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
-}
-
 /// Where results are saved. An existing file may be a baseline, so incomplete results do not replace it. Nor do results
 /// replace the baseline that they have not passed, or a second attempt would pass.
-fn saved_as(path: &Path, baseline: Option<&Path>, compared: Compared<'_>) -> PathBuf {
+fn saved_as(path: &OutputFile, baseline: Option<&Path>, compared: Compared<'_>) -> OutputFile {
     let results = compared.results;
     let is_baseline = baseline.is_some_and(|it| is_same_file(it, path));
     let is_incomplete = results.is_interrupted
@@ -205,7 +193,7 @@ fn saved_as(path: &Path, baseline: Option<&Path>, compared: Compared<'_>) -> Pat
     };
     let mut beside = path.as_os_str().to_owned();
     beside.push(suffix);
-    let beside = PathBuf::from(beside);
+    let beside = OutputFile::unnamed_or_next(Path::new(&beside), Kind::Baseline);
     tracing::warn!("{} stays as it is; {what} are in {}", path.display(), beside.display());
     beside
 }
@@ -215,7 +203,7 @@ fn measure(args: &CompareArgs, planned: Compared<'_>) -> Result<Results> {
     let plan = planned.plan;
     let in_log =
         || format!("cannot write {}", args.hdr.as_deref().unwrap_or(Path::new("")).display());
-    let mut log = args.hdr.as_ref().map(File::create).transpose().with_context(in_log)?;
+    let mut log = args.hdr.as_ref().map(OutputFile::open_log).transpose().with_context(in_log)?;
     log.iter_mut().try_for_each(|log| log.write_all(HDR_HEADER.as_bytes())).with_context(in_log)?;
     let interrupt = Interrupt::listen()?;
     let limit = interrupt.limit(args.time.map(Duration::from_nanos));

@@ -4,7 +4,6 @@ mod quorums;
 mod subject;
 
 use std::mem::take;
-use std::path::PathBuf;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
@@ -29,7 +28,8 @@ use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::locate::LocationArgs;
-use super::output::{OutputArgs, write_file};
+use super::output::OutputArgs;
+use crate::cli::files::{Kind, OutputFile};
 
 const EXAMPLES: &str = "Examples:
   quorate explain cassandra --nodes 12 --racks 3 --rf 3 --read ONE
@@ -108,8 +108,8 @@ pub(super) struct ExplainArgs {
     search: SearchArgs,
 
     /// Write a picture of the cluster, or a diagram of the quorum system, to this file.
-    #[arg(long, value_name = "FILE")]
-    svg: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", value_parser = Kind::Picture.option())]
+    svg: Option<OutputFile>,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
@@ -175,7 +175,7 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
                 nemesis: args.nemesis.as_deref().unwrap_or_default(),
                 fail: &args.figures.fail,
                 reads: args.strategy.reads()?.mean(),
-                svg: args.svg.as_deref().filter(|_| !before_0_2()),
+                svg: args.svg.as_ref().filter(|_| !before_0_2()),
                 output: args.output,
                 model: &|config| of_model(args, &deployment, config),
             };
@@ -312,7 +312,7 @@ fn analyse(
         explanation.write_back();
     }
     if let Some(path) = &args.svg {
-        write_file(path, &drawing(&explanation))?;
+        path.write_view(|| drawing(&explanation));
     }
     let (text, json) = show(&explanation);
     Ok((found + &text, json))

@@ -7,7 +7,7 @@ mod workload;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use quorate_engine::support::escape::shell_path;
 use quorate_engine::support::wording::some_of;
@@ -20,8 +20,9 @@ use self::subject::Subject;
 use super::Exit;
 use super::connect::TlsArgs;
 use super::database::DatabaseArgs;
-use super::output::{OutputArgs, write_file};
+use super::output::OutputArgs;
 use crate::cli::builtin::BuiltIn;
+use crate::cli::files::{edit, write_new};
 
 const EXAMPLES: &str = "Examples:
   quorate init
@@ -123,8 +124,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Exit> {
         .filter(|it| chosen.is_some_and(|own| !std::ptr::eq(own, it.0)))
         .map(|it| &*it.1)
         .collect();
-    write_with_folder(&paths[0], &workload)?;
-    write_with_folder(&paths[1], &job.text())?;
+    for (path, text) in paths.iter().zip([&workload, &job.text()]) {
+        if args.force && path.exists() { edit(path, text)? } else { write_new(path, text)? }
+    }
     let text = || {
         let mut text = wrap(&found, 0, 0) + "\n";
         entry(&mut text, "workload", WORKLOAD);
@@ -149,12 +151,6 @@ pub(super) fn init(args: &InitArgs) -> Result<Exit> {
     Ok(Exit::AsExpected)
 }
 
-fn write_with_folder(path: &Path, text: &str) -> Result<()> {
-    let folder = path.parent().unwrap_or(Path::new(""));
-    fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
-    write_file(path, text)
-}
-
 /// Writes the example files, unless one of them would replace a different file.
 fn examples(output: OutputArgs) -> Result<Exit> {
     let files: Vec<(&str, &str)> = EXAMPLE_FILES.iter().copied().chain(BuiltIn::files()).collect();
@@ -164,7 +160,7 @@ fn examples(output: OutputArgs) -> Result<Exit> {
         ensure!(is_free, "{path} exists and differs from the example; expected another directory");
     }
     for (path, text) in files.iter().filter(|(path, _)| !Path::new(path).exists()) {
-        write_with_folder(Path::new(path), text)?;
+        write_new(Path::new(path), text)?;
     }
     let text = || {
         format!(

@@ -9,6 +9,7 @@ use quorate_engine::runs::life::Checked;
 use quorate_engine::runs::run::{Cut, Run};
 use quorate_engine::runs::store::{RunDir, RunInfo};
 use quorate_engine::support::escape::shell_path;
+use quorate_engine::support::extra;
 use quorate_engine::support::time::show_duration;
 use quorate_engine::workloads::RunSpec;
 use quorate_engine::worlds::WorldKind;
@@ -37,12 +38,16 @@ pub(super) struct Ended<'a> {
 impl Ended<'_> {
     pub(super) fn print(&self, checked: &Checked, trace: TraceBuilder) -> Result<Exit> {
         let Checked { verdict, judged, .. } = checked;
-        let contexts = report::write_into(
-            self.dir,
-            verdict.clone(),
-            judged.certificate.clone(),
-            trace.finish(),
-        )?;
+        self.args.write_for_ci(self.workload, verdict);
+        let contexts = extra::attempt("drawing", || {
+            report::write_into(
+                self.dir,
+                verdict.clone(),
+                judged.certificate.clone(),
+                trace.finish(),
+            )
+        });
+        let contexts = contexts.unwrap_or_default();
         self.args.output.print(
             || verdict,
             || {
@@ -51,7 +56,7 @@ impl Ended<'_> {
                 })
             },
         )?;
-        self.args.write_files(self.dir, self.workload, verdict)?;
+        self.args.write_page(self.dir);
         Ok(Exit::of_headline(&verdict.headline))
     }
 
@@ -134,10 +139,11 @@ impl Ended<'_> {
         } else {
             failure_page::try_to_write(dir.path(), &workload.name)
         };
+        let result = of_page.as_ref().unwrap_or(stored);
+        args.write_for_ci(workload, result);
         if args.keep.record_only || workload.own_server().is_none() {
             return Err(error).with_context(|| format!("the history recorded so far is in {path}"));
         }
-        let result = of_page.as_ref().unwrap_or(stored);
         let mut body = String::new();
         body.extend(
             stored
@@ -156,13 +162,12 @@ impl Ended<'_> {
             );
         }
         let (text, again) = (Document::from(result).with_body(&body).text(), again(dir, info));
-        let files =
-            format!("run          {path}\nreport       {path}/report.html\nreproduce    {again}\n");
+        let files = files_text(dir, &again);
         args.output.print(
             || result,
             || ended(text + &files, &result.headline, |_| Some(Next::page(dir.path()))),
         )?;
-        args.write_files(dir, workload, result)?;
+        args.write_page(dir);
         Ok(Exit::of_headline(&result.headline))
     }
 
@@ -226,7 +231,7 @@ impl Ended<'_> {
                 );
             }
         }
-        let (path, mut again) = (dir.path().display(), again(dir, info));
+        let mut again = again(dir, info);
         if workload.target.is_existing() {
             again = again.replace(" --world processes", "");
         }
@@ -241,10 +246,18 @@ impl Ended<'_> {
                 "The operations of the workload were done long before --time-limit; --duration runs for a given time.",
             );
         }
-        text + &format!(
-            "run          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
-        )
+        text + &files_text(dir, &again)
     }
+}
+
+/// Where a run is, and the command that repeats it.
+fn files_text(dir: &RunDir, again: &str) -> String {
+    let mut text = format!("run          {}\n", dir.path().display());
+    let page = dir.file("report.html");
+    if page.exists() {
+        text += &format!("report       {}\n", page.display());
+    }
+    text + &format!("reproduce    {again}\n")
 }
 
 fn what_helps(cut: Cut) -> String {

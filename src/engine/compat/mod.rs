@@ -8,5 +8,6 @@ pub mod database;
 pub mod interned;
 pub mod json;
 pub mod names;
+pub mod outputs;
 pub mod release;
 pub mod run;

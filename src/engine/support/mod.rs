@@ -1,6 +1,7 @@
 //! Helpers that know nothing of clusters or consistency.
 
 pub mod escape;
+pub mod extra;
 pub mod feature;
 pub mod fit;
 pub(crate) mod format;

@@ -123,3 +123,36 @@ fn invalid_workloads_are_rejected() {
     assert!(err.contains("an external program cannot be simulated"), "{err}");
     assert!(!shell.path("store").exists(), "a run was created");
 }
+
+/// The node counts down a private `/proc/meminfo` while it grows, so the test need not fill the machine.
+#[test]
+fn a_node_that_would_use_up_the_memory_is_stopped() {
+    if !super::has_python() || !crate::left::is_possible() {
+        return;
+    }
+    let shell = Shell::new();
+    shell.write("meminfo", "MemAvailable: 09000000 kB\n");
+    let leak = "import time\nheld = [b'x' * (200 << 20)]\ntime.sleep(2)\nopen('/proc/meminfo', 'r+').write('MemAvailable: 00020000')\n\
+                for _ in range(600):\n  held.append(b'x' * (1 << 20))\n  time.sleep(0.1)\n";
+    shell.write("leak.py", leak);
+    shell.write("node.sh", node("[ $me != n2 ] || python3 leak.py\ncat > /dev/null"));
+    shell.write("w.toml", "[maelstrom]\nstart = 'sh node.sh'\n[clients]\ntime_limit = '60s'\n");
+    let script =
+        "mount --bind meminfo /proc/meminfo && exec \"$0\" run w.toml --nemesis none --junit j.xml";
+    let mut command = std::process::Command::new("unshare");
+    command
+        .args(["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_quorate")])
+        .current_dir(shell.path(""));
+    let output = command.env("XDG_STATE_HOME", shell.path("state")).output().unwrap();
+    assert_eq!(output.status.code(), Some(254), "{output:?}");
+    for text in [
+        String::from_utf8(output.stderr).unwrap(),
+        std::fs::read_to_string(shell.path("j.xml")).unwrap(),
+    ] {
+        assert!(
+            text.contains("n2 was stopped (it held") && text.contains("out of memory"),
+            "{text}"
+        );
+    }
+    assert_nothing_runs_in(&shell.path(""));
+}

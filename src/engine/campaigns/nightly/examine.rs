@@ -23,6 +23,8 @@ use crate::campaigns::torture::{
 use crate::model::promise::{Hazards, promise};
 use crate::runs::judge::summarize_with_grounds;
 use crate::runs::run::simulate;
+use crate::runs::store::workload_file;
+use crate::support::extra;
 use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
 use crate::support::text::warn_once;
@@ -119,14 +121,20 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
             let name = format!("{}-{anomaly}-{}-shrunk.toml", slug(&base.name), row.seed);
             let shrunk = Some(campaign.dir.join(name)).filter(|path| campaign.has_whole(path));
             let shrunk = shrunk.and_then(|path| read_workload(&path).ok());
-            let observed =
-                of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel);
-            add(&mut found, observed.unwrap_or(unsaved));
+            let observed = extra::attempt("identifying", || {
+                Ok(of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel))
+            });
+            add(&mut found, observed.flatten().unwrap_or(unsaved));
         }
         // A rare bug takes longer to find again.
         let trials = SEARCHED.0 * campaign.tally.runs_of(workload) / rows.len() as u64;
         let effort = (trials.clamp(SEARCHED.0, SEARCHED.1), ops.max(SEARCHED_OPS_MIN));
-        all.extend(found.into_iter().map(|one| generalised(base, one, effort, cancel)));
+        for one in found {
+            let general = extra::attempt("identifying", || {
+                Ok(generalised(base, one.clone(), effort, cancel))
+            });
+            all.push(general.unwrap_or(one));
+        }
     }
     Ok(all)
 }
@@ -213,6 +221,24 @@ fn outruns_clocks(workload: &RunSpec) -> bool {
 /// The smallest script for a run with this anomaly; `None` if no script can show it, or the time was not enough for a
 /// short one. `watch` gets the steps left.
 pub fn shrink_to_script(
+    workload: &RunSpec,
+    seed: Seed,
+    anomaly: &str,
+    watch: &mut dyn FnMut(u64),
+    cancel: Cancel,
+) -> Option<RunSpec> {
+    extra::attempt("shrinking", || {
+        let script = smallest_script(workload, seed, anomaly, watch, cancel);
+        if let Some(script) = &script {
+            // A reproduction that cannot be stored and read again would fail every later night of its archive.
+            File::parse(Path::new("the shrunk workload"), &workload_file::text(script, None))?
+                .to_spec()?;
+        }
+        Ok(script)
+    })?
+}
+
+fn smallest_script(
     workload: &RunSpec,
     seed: Seed,
     anomaly: &str,

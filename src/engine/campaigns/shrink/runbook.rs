@@ -39,6 +39,7 @@ pub(super) fn shrink(
         let Some(shorter) = smallest.with_fewer_steps().find(shows) else { break };
         smallest = shorter;
     }
+    smallest.about = format!("A reproduction of a {anomaly}, shrunk from {}.", workload.name);
     // The name is that of its file, which must not replace the original.
     smallest.name += "-shrunk";
     Shrunk { anomaly, before: size(workload), after: size(&smallest), workload: smallest }

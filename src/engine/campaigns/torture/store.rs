@@ -21,6 +21,16 @@ use crate::workloads::{File as WorkloadFile, RunSpec, slug};
 /// The file with the parameters of a campaign.
 const MANIFEST: &str = "campaign.json";
 const WORKLOADS: &str = "workloads";
+/// What a campaign replaces or removes in its store, besides its workloads and files that are named after a seed.
+const RESERVED: [&str; 7] = [
+    "about.json",
+    "findings",
+    "regressions.json",
+    "result.json",
+    "runs",
+    "schedules.json",
+    "summary.json",
+];
 const FORMAT: Format =
     Format { name: "a campaign", version: VERSION, earlier: crate::campaigns::earlier::EARLIER };
 
@@ -75,6 +85,39 @@ impl CampaignStore {
             .is_ok_and(|it| it.is_some())
     }
 
+    /// Fails if a new campaign in this directory would replace something. Other files, such as a CI job's log, may be there.
+    #[doc(hidden)]
+    pub fn refuse_foreign_files(dir: &Path, workloads: &[RunSpec]) -> Result<()> {
+        // If only the rows are left, opening the store reports that damage.
+        if latest_manifest(dir).exists()
+            || dir.join(rows::FILE).metadata().is_ok_and(|rows| rows.len() > 0)
+        {
+            return Ok(());
+        }
+        let mut paths = RESERVED.map(|name| dir.join(name)).to_vec();
+        for workload in workloads {
+            // A campaign that was killed while it created its store has left the same text.
+            let path = workload_path(dir, workload);
+            if !fs::read_to_string(&path)
+                .is_ok_and(|text| text == workload_file::text(workload, None))
+            {
+                paths.push(path);
+            }
+        }
+        let is_in_use = |path: &&PathBuf| match fs::read_dir(path) {
+            Ok(mut entries) => entries.next().is_some(),
+            Err(_) => path.metadata().is_ok_and(|file| file.len() > 0),
+        };
+        if let Some(path) = paths.iter().find(is_in_use) {
+            bail!(
+                "a campaign in {} would overwrite {}; expected a new directory after --store",
+                dir.display(),
+                path.display()
+            );
+        }
+        Ok(())
+    }
+
     /// Why a campaign cannot continue the one that was found in a directory.
     fn conflict(
         dir: &Path,
@@ -96,6 +139,7 @@ impl CampaignStore {
         workloads: &[RunSpec],
         stored: StoredRows,
     ) -> Result<(Self, Vec<AssessedRow>)> {
+        Self::refuse_foreign_files(dir, workloads)?;
         let own = dir.join(WORKLOADS);
         fs::create_dir_all(&own).with_context(|| format!("cannot create {}", own.display()))?;
         let mut manifest =
@@ -119,13 +163,17 @@ impl CampaignStore {
             (manifest.quorate, manifest.workloads) = (found.quorate, found.workloads);
         }
         for workload in workloads.iter().filter(|_| is_written_alike) {
-            let path = own.join(format!("{}.toml", slug(&workload.name)));
-            if !fs::read_to_string(&path)
-                .is_ok_and(|text| text == workload_file::text(workload, None))
-            {
-                replace(&path, |out| {
-                    out.write_all(workload_file::text(workload, None).as_bytes())
-                })?;
+            let path = workload_path(dir, workload);
+            let text = workload_file::text(workload, None);
+            // The user may have added comments to the copy.
+            let means_the_same = |old: String| {
+                old == text
+                    || WorkloadFile::parse(&path, &old)
+                        .and_then(|file| file.to_spec())
+                        .is_ok_and(|stored| workload_file::text(&stored, None) == text)
+            };
+            if !fs::read_to_string(&path).is_ok_and(means_the_same) {
+                replace(&path, |out| out.write_all(text.as_bytes()))?;
             }
         }
         let path = dir.join(rows::FILE);
@@ -195,6 +243,10 @@ impl CampaignStore {
     pub fn file(&self, name: &str) -> PathBuf {
         self.dir.join(name)
     }
+}
+
+fn workload_path(dir: &Path, workload: &RunSpec) -> PathBuf {
+    dir.join(WORKLOADS).join(format!("{}.toml", slug(&workload.name)))
 }
 
 /// The file with the parameters in the highest format version.

@@ -163,11 +163,14 @@ impl Configuration {
         Ok(self)
     }
 
-    /// The same configuration with fewer nodes, and these sizes of quorums; `None` if some nodes have a role of their
-    /// own.
+    /// The same configuration with fewer nodes, and these sizes of quorums; `None` if some nodes have a role or a data
+    /// centre of their own.
     pub fn shrunk(&self, n: u16, r: u16, w: u16) -> Option<Self> {
         let mut config = Self { n, r, w, ..self.clone() };
-        let has_roles = self.system.is_some() || self.byzantine > 0 || self.witnesses > 0;
+        let has_roles = self.system.is_some()
+            || !self.data_centres.is_empty()
+            || self.byzantine > 0
+            || self.witnesses > 0;
         let own = self.protocol.facts().own.iter().filter_map(|setting| setting.value);
         let fits = own.fold(!has_roles, |fits, value| value(&mut config).shrink(n) && fits);
         fits.then_some(config)

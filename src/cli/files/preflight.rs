@@ -1,4 +1,4 @@
-//! Checks that all outputs are writable before a command starts, so that hours of work do not end with an error.
+//! Checks all outputs before a command starts, so that it destroys nothing, and hours of work do not end with an error.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -6,48 +6,77 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use clap::ArgMatches;
 
-/// Options that name an output file.
-const FILES: [&str; 11] = [
-    "csv",
-    "html",
-    "svg",
-    "hdr",
-    "save_model",
-    "junit",
-    "sarif",
-    "markdown",
-    "certificate",
-    "output",
-    "save",
-];
+use super::content::Content;
+use super::{Kind, OutputFile, is_same_file, is_stream};
+
 /// Options that name an output directory.
 const DIRECTORIES: [&str; 2] = ["store", "into"];
 /// Commands that only read the store.
 const READERS: [&str; 2] = ["serve", "doctor"];
-/// Commands that save a script, and a picture next to it, to the current directory or as `--save`.
+/// Commands that save a script to the current directory, unless they have `--save`.
 const SAVERS: [&str; 2] = ["prove", "shrink"];
 
-/// Fails if an option names an output that cannot be written.
-pub(super) fn refuse_unwritable(matches: &ArgMatches) -> Result<()> {
+/// Fails if an option names an output that cannot be written, or that would destroy something.
+pub(in crate::cli) fn check_outputs(matches: &ArgMatches) -> Result<()> {
     let Some((command, matches)) = matches.subcommand() else { return Ok(()) };
-    let path = |name: &str| matches.try_get_one::<PathBuf>(name).ok().flatten();
-    for name in FILES {
-        if let Some(path) = path(name) {
-            try_file(path)
-                .with_context(|| format!("--{} {}", name.replace('_', "-"), path.display()))?;
+    let mut outputs = Vec::new();
+    let mut inputs = Vec::new();
+    for id in matches.ids().map(clap::Id::as_str) {
+        if let Ok(Some(file)) = matches.try_get_one::<OutputFile>(id) {
+            outputs.push((format!("--{}", id.replace('_', "-")), file));
+        } else if let Ok(Some(paths)) = matches.try_get_many::<PathBuf>(id) {
+            inputs.extend(paths);
+        }
+    }
+    outputs.retain(|(_, file)| !is_stream(file));
+    for (index, (option, file)) in outputs.iter().enumerate() {
+        let context = || format!("{option} {}", file.display());
+        check_file(option, file, &inputs).with_context(context)?;
+        if let Some((other, _)) =
+            outputs[..index].iter().find(|(_, other)| is_same_place(file, other))
+        {
+            bail!("{}: {other} writes that file too; expected a file for each", context());
         }
     }
     for name in DIRECTORIES.iter().filter(|_| !READERS.contains(&command)) {
-        if let Some(path) = path(name) {
+        if let Ok(Some(path)) = matches.try_get_one::<PathBuf>(name) {
             try_directory(path).with_context(|| format!("--{name} {}", path.display()))?;
         }
     }
-    match path("save").filter(|_| SAVERS.contains(&command)) {
-        Some(path) => try_picture(path).with_context(|| format!("--save {}", path.display())),
-        None if SAVERS.contains(&command) => try_directory(Path::new("."))
-            .context("cannot save to the current directory; expected --save FILE"),
-        None => Ok(()),
+    if SAVERS.contains(&command) && !matches.contains_id("save") {
+        try_directory(Path::new("."))
+            .context("cannot save to the current directory; expected --save FILE")?;
     }
+    Ok(())
+}
+
+fn check_file(option: &str, file: &OutputFile, inputs: &[&PathBuf]) -> Result<()> {
+    try_file(file)?;
+    if file.kind == Kind::Workload {
+        try_picture(file)?;
+    }
+    if !file.exists() {
+        return Ok(());
+    }
+    let content = Content::of(file).context("cannot read what it would replace")?;
+    // `--baseline b.json --save b.json` renews a baseline, and a script can be shrunk further.
+    let is_renewed = content == Content::Output(file.kind);
+    ensure!(
+        is_renewed || !inputs.iter().any(|input| is_same_file(input, file)),
+        "the command reads that file, and would overwrite it; expected another name"
+    );
+    ensure!(
+        content.gives_way_to(file.kind, file),
+        "that file has {}, which {option} would damage; expected the name of a new file, or of an earlier output, after {option}",
+        content.noun()
+    );
+    Ok(())
+}
+
+/// Whether two paths lead to one file, which need not exist yet.
+fn is_same_place(one: &Path, other: &Path) -> bool {
+    is_same_file(one, other)
+        || one.file_name() == other.file_name() && is_same_file(parent(one), parent(other))
 }
 
 /// Fails if the picture of a script cannot be written next to it.

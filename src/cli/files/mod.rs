@@ -1,0 +1,221 @@
+//! The one owner of the files that commands write. It decides what may be replaced.
+//!
+//! An option that names an output has the type [`OutputFile`], so [`check_outputs`] finds it before the work begins.
+//! The directories of runs, campaigns and archives belong to the engine, which only uses new ones, or its own.
+
+mod content;
+mod preflight;
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::ops::Deref;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anyhow::{Context, Result, ensure};
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use quorate_engine::runs::store::replace;
+use quorate_engine::support::extra;
+
+pub(super) use self::content::with_checksum;
+pub(super) use self::preflight::check_outputs;
+
+static IS_ANY_MISSING: AtomicBool = AtomicBool::new(false);
+
+/// What an output contains.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Junit,
+    Markdown,
+    Sarif,
+    Page,
+    Picture,
+    Table,
+    Histograms,
+    Certificate,
+    Baseline,
+    Calibration,
+    NodeModel,
+    Latencies,
+    Workload,
+}
+
+impl Kind {
+    /// The parser of an option that names such an output.
+    pub(super) fn option(self) -> impl TypedValueParser<Value = OutputFile> {
+        PathBufValueParser::new().map(move |path| OutputFile { path, kind: self })
+    }
+
+    /// Whether no command reads such a file.
+    fn is_report(self) -> bool {
+        matches!(
+            self,
+            Self::Junit
+                | Self::Markdown
+                | Self::Sarif
+                | Self::Page
+                | Self::Picture
+                | Self::Table
+                | Self::Histograms
+        )
+    }
+}
+
+/// A file that the command may write.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct OutputFile {
+    path: PathBuf,
+    kind: Kind,
+}
+
+impl Deref for OutputFile {
+    type Target = Path;
+
+    fn deref(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl OutputFile {
+    /// A file that no option names. Fails if it exists, unless Quorate wrote it.
+    pub(super) fn unnamed(path: PathBuf, kind: Kind) -> Result<Self> {
+        preflight::try_file(&path).with_context(|| path.display().to_string())?;
+        ensure!(
+            content::is_free_or_own(&path, kind),
+            "{} exists, and Quorate did not write it",
+            path.display()
+        );
+        Ok(Self { path, kind })
+    }
+
+    /// The same for a name that is only known after the work. If `a.svg` is the user's, this takes `a-2.svg`.
+    pub(super) fn unnamed_or_next(wanted: &Path, kind: Kind) -> Self {
+        let mut path = wanted.to_owned();
+        let mut number = 1;
+        while !content::is_free_or_own(&path, kind) {
+            number += 1;
+            let mut name = wanted.file_stem().unwrap_or_default().to_owned();
+            name.push(format!("-{number}."));
+            name.push(wanted.extension().unwrap_or_default());
+            path.set_file_name(name);
+        }
+        Self { path, kind }
+    }
+
+    /// A file of the engine's own directory for a run, a campaign or an archive.
+    pub(super) fn in_store(path: PathBuf, kind: Kind) -> Self {
+        Self { path, kind }
+    }
+
+    /// Writes the file. Markdown is appended, since the steps of a CI job share one summary.
+    pub(super) fn write(&self, text: &str) -> Result<()> {
+        self.write_with(&|out| out.write_all(text.as_bytes()))
+    }
+
+    /// Like [`Self::write`], for contents that are too large to copy.
+    pub(super) fn write_with(&self, contents: Contents<'_>) -> Result<()> {
+        match self.kind {
+            Kind::Markdown => {
+                write_to(File::options().create(true).append(true).open(&self.path), self, contents)
+            }
+            // If this fails, a CI service must not find the result of an earlier run.
+            Kind::Junit | Kind::Sarif => write_to(File::create(&self.path), self, contents),
+            _ => write_atomically(self, contents),
+        }
+    }
+
+    /// Writes a view of a verdict, as [`after_verdict`] describes. Returns whether that has worked.
+    pub(super) fn write_view(&self, render: impl FnOnce() -> String) -> bool {
+        let is_drawn = matches!(self.kind, Kind::Page | Kind::Picture);
+        after_verdict(if is_drawn { "drawing" } else { "writing" }, || self.write(&render()))
+            .is_some()
+    }
+
+    /// Opens the file for a log that grows during the work.
+    pub(super) fn open_log(&self) -> io::Result<File> {
+        File::create(&self.path)
+    }
+}
+
+type Contents<'a> = &'a dyn Fn(&mut dyn Write) -> io::Result<()>;
+
+/// Makes an output that the user has asked for. If that fails, the command still prints its verdict, and writes its other
+/// outputs. [`is_any_missing`] then keeps it from exiting with 0.
+pub(super) fn after_verdict<T>(activity: &str, make: impl FnOnce() -> Result<T>) -> Option<T> {
+    let report = |error: &anyhow::Error| {
+        IS_ANY_MISSING.store(true, Ordering::Relaxed);
+        super::print_aside(&format!("quorate: {error:#}"));
+    };
+    extra::catch(activity, make).inspect_err(report).ok()
+}
+
+pub(super) fn is_any_missing() -> bool {
+    IS_ANY_MISSING.load(Ordering::Relaxed)
+}
+
+/// Creates a file that must not exist.
+pub(super) fn create_new(path: &Path) -> Result<File> {
+    File::create_new(path).with_context(|| format!("cannot create {}", path.display()))
+}
+
+/// Writes a file that must not exist, and creates its folder.
+pub(super) fn write_new(path: &Path, text: &str) -> Result<()> {
+    let folder = path.parent().unwrap_or(Path::new(""));
+    fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    write_to(File::create_new(path), path, &|out| out.write_all(text.as_bytes()))
+}
+
+/// Rewrites a file that the user has told the command to change, as with `--force` or `--accept-all`.
+pub(super) fn edit(path: &Path, text: &str) -> Result<()> {
+    write_atomically(path, &|out| out.write_all(text.as_bytes()))
+}
+
+/// Whether two paths lead to one file that exists, also through links.
+pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
+    let identity = |path: &Path| path.metadata().ok().map(|file| (file.dev(), file.ino()));
+    identity(one).is_some() && identity(one) == identity(other)
+}
+
+/// Whether a path is a device, a pipe, or a file that the caller has opened for this process.
+fn is_stream(path: &Path) -> bool {
+    path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir())
+        || ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc"]
+            .iter()
+            .any(|start| path.starts_with(start))
+}
+
+fn write_to(file: io::Result<File>, path: &Path, contents: Contents<'_>) -> Result<()> {
+    let written = file.and_then(|file| {
+        let mut out = BufWriter::new(file);
+        contents(&mut out)?;
+        out.flush()
+    });
+    super::despite_closed_pipe(written).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Writes a file completely. If that fails, the file stays as it was.
+fn write_atomically(path: &Path, contents: Contents<'_>) -> Result<()> {
+    let in_place = || write_to(File::create(path), path, contents);
+    let old = fs::metadata(path).ok();
+    // Whoever opened `/dev/stdout` would not see a new file of the same name.
+    if is_stream(path) || old.is_none() && path.is_symlink() {
+        return in_place();
+    }
+    let target = if path.is_symlink() { path.canonicalize()? } else { path.to_owned() };
+    let Err(error) = replace(&target, contents) else {
+        // Some file systems have no permissions.
+        let _ = old.map(|old| fs::set_permissions(&target, old.permissions()));
+        return Ok(());
+    };
+    match error.downcast_ref::<io::Error>().map(io::Error::kind) {
+        // Only the file itself can be written, for example because it is mounted into a container.
+        Some(
+            ErrorKind::PermissionDenied
+            | ErrorKind::ReadOnlyFilesystem
+            | ErrorKind::ResourceBusy
+            | ErrorKind::InvalidFilename,
+        ) => in_place(),
+        _ => Err(error),
+    }
+}

@@ -1,0 +1,16 @@
+//! Recognises outputs that have no format version.
+
+/// Parts of the `about` that `shrink` and `prove` have given their workloads, in any release.
+const REPRODUCTIONS: [&str; 5] = [
+    "shrunk from ",
+    "Found by exhaustive exploration",
+    " in the model of ",
+    "The smallest part of ",
+    "Found by trying every",
+];
+
+/// Whether this text is the beginning of a workload that `shrink` or `prove` has saved.
+pub fn is_reproduction(text: &str) -> bool {
+    let about = text.lines().next().and_then(|line| line.strip_prefix("about = "));
+    about.is_some_and(|about| REPRODUCTIONS.iter().any(|phrase| about.contains(phrase)))
+}
