@@ -212,6 +212,20 @@ use_target() {
     fi
 }
 
+# Lets the step compile with this version of Rust, in a target directory of its own.
+use_rust() {
+    export CARGO_TARGET_DIR=$PWD/target/ci/with-$1
+    if [ -x "target/ci/rust-$1/bin/cargo" ]; then
+        PATH=$PWD/target/ci/rust-$1/bin:$PATH
+    elif command -v micromamba > /dev/null; then
+        conda_install "rust-$1" "rust=$1"
+    else
+        retry rustup toolchain install --profile minimal "$1"
+        export RUSTUP_TOOLCHAIN=$1
+    fi
+    rustc --version | grep -F "rustc $1." || fail "the compiler is not Rust $1"
+}
+
 # Calls a command of cargo-nextest with the project's profiles.
 nextest() { "$bin/cargo-nextest" nextest "$1" --config-file .ci/nextest.toml "${@:2}"; }
 

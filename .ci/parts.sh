@@ -139,7 +139,7 @@ step_containers() {
     step_build
     install_podman
     apt_install busybox-static containerd containernetworking-plugins curl docker.io etcd-client haproxy \
-        mmdebstrap openssl pgbouncer procps
+        mmdebstrap openssl pgbouncer procps socat
     install_systems etcd kafka mongodb postgresql redis
     conda_install pods coredns docker-compose kubernetes-client=1.34 kubernetes-node=1.34 kubernetes-server=1.34
     install_patroni

@@ -299,6 +299,23 @@ fn tags_are_told_from_other_angle_brackets() {
 }
 
 #[test]
+fn only_the_owner_of_files_replaces_a_file_for_a_command() {
+    let cli = root().join("src/cli");
+    // The matrix is a test, and shards are downloaded into a temporary directory.
+    let exempt = ["files", "matrix", "shard"].map(|name| cli.join(name));
+    for (path, text) in files(&cli) {
+        let code = without_tests(&text);
+        let calls = ["fs::write(", "fs::rename(", "File::create", "File::options(", "OpenOptions"];
+        let call = calls.iter().find(|call| code.contains(*call));
+        assert!(
+            call.is_none() || exempt.iter().any(|dir| path.starts_with(dir)),
+            "{}: {call:?}",
+            path.display()
+        );
+    }
+}
+
+#[test]
 fn only_maud_writes_markup() {
     let src = root().join("src");
     // These insert the program's own style sheets and scripts, its diagrams, escaped JSON, and the XML declaration.

@@ -14,7 +14,7 @@ use quorate_checker::Budget;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::resolve;
-use crate::size::full_or;
+use crate::size::{all_or_each, full_or};
 
 /// Every mutant is caught within this number of seeds.
 const SEEDS: u64 = 1000;
@@ -66,7 +66,7 @@ fn caught(workloads: &[Workload], mutant: Mutant) -> Option<(u64, Workload)> {
 #[test]
 fn every_mutant_is_caught_by_a_run_that_its_workload_file_repeats() {
     let workloads = standard();
-    Mutant::all().into_par_iter().for_each(|mutant| {
+    all_or_each(Mutant::all(), 11).into_par_iter().for_each(|mutant| {
         let name = mutant.name();
         let (seed, base) = caught(&workloads, mutant).unwrap_or_else(|| panic!("{name} survives"));
         let (found, seed) = torture::reproduction(&base, Seed(seed), OPS);

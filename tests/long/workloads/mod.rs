@@ -16,7 +16,7 @@ use quorate::workload::{File, Overrides, Workload};
 use quorate_checker::{Anomaly, Budget, Consistency, Verdict};
 use sha2::{Digest, Sha256};
 
-use crate::size::full_or;
+use crate::size::{all_or_each, full_or};
 
 fn files(dir: &Path, found: &mut Vec<PathBuf>) {
     let entries = fs::read_dir(dir).expect("the collection is there");
@@ -83,7 +83,7 @@ fn judged(workload: &Workload, seed: u64) -> Judged {
 /// An expected anomaly must occur with each of the first [`SEEDS`] seeds; for more seeds, the share is printed.
 #[test]
 fn every_workload_ends_as_it_expects() {
-    for workload in workloads() {
+    for workload in all_or_each(workloads(), 7) {
         let (mut shown, seeds) = (0, full_or(seeds(), 1));
         for seed in 1..=seeds {
             let judged = judged(&workload, seed);
@@ -239,8 +239,8 @@ fn histories_depend_only_on_the_workload_and_the_seed() {
 #[test]
 fn histories_and_verdicts_are_the_recorded_ones() {
     let mut digests = String::new();
-    for workload in workloads() {
-        for seed in 1..=3 {
+    for workload in all_or_each(workloads(), 11) {
+        for seed in 1..=full_or(3, 1) {
             let digest = Sha256::digest(recorded(&workload, seed));
             let digest = u64::from_be_bytes(*digest.first_chunk().expect("it has 32 bytes"));
             let judged = judged(&workload, seed);
@@ -255,7 +255,13 @@ fn histories_and_verdicts_are_the_recorded_ones() {
             let _ = writeln!(digests, "{} {seed} {digest:016x} {verdict:?}{found}", workload.name);
         }
     }
-    expect_file!["digests.txt"].assert_eq(&digests);
+    if full_or(true, false) {
+        expect_file!["digests.txt"].assert_eq(&digests);
+    } else {
+        for line in digests.lines() {
+            assert!(include_str!("digests.txt").lines().any(|recorded| recorded == line), "{line}");
+        }
+    }
 }
 
 #[test]
