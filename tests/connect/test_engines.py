@@ -295,6 +295,8 @@ def test_stopped_members_and_sentinels_still_count(host: Containers) -> None:
     info = ["exec", "redis-s1-1", "redis-cli", "-p", "26379", "info"]
     host.until(lambda: "slaves=2,sentinels=5" in host.engine(*info))
     question = ["explain", "--compose", file, "--failures=1", "--may-lose-writes"]
+    # Sentinels list a replica before its first copy is complete.
+    host.until(lambda: host.engine("exec", "redis-r1-1", "redis-cli", "info").count("state=online") == 2)
     assert host.quorate(*question).code == 0
     host.compose("stop", "r3", "s4", "s5", file=file)
     # The other Sentinels may not have noticed yet.

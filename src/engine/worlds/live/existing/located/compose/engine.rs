@@ -51,6 +51,8 @@ pub(super) struct Inspected {
     pub(super) bound_ports: Vec<u16>,
     /// The paths of the engine's host that it may write.
     pub(super) bind_mounts: Vec<PathBuf>,
+    /// Each of its paths that is mounted from the engine's host, with the path there.
+    pub(super) sources: Vec<(PathBuf, PathBuf)>,
     /// The ids of the containers that Podman starts with it.
     pub(super) required: Vec<String>,
     /// The Compose files from which it was created.
@@ -223,6 +225,9 @@ impl Inspected {
             bind_mounts: mounts("bind")
                 .filter(|mount| mount["RW"] == true)
                 .map(|mount| text(&mount["Source"]).into())
+                .collect(),
+            sources: mounts("bind")
+                .map(|mount| (text(&mount["Destination"]).into(), text(&mount["Source"]).into()))
                 .collect(),
             required: texts(&json["Dependencies"]),
             hosts: ["NetworkMode", "PidMode", "IpcMode"].into_iter().filter_map(host).collect(),

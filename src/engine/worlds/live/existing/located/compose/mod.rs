@@ -5,6 +5,7 @@ mod engine;
 mod host;
 mod ports;
 mod project;
+mod script;
 mod servers;
 mod started;
 
@@ -168,7 +169,8 @@ fn await_cluster(project: &Project, started: &Started, search: Search<'_>) -> Re
             Ok(cluster) if last.as_ref() == Some(cluster) => {
                 host.check(cluster, &all)?;
                 warn_of_unpublished(cluster);
-                match all_answer(&search.secure(cluster.existing.clone())?) {
+                let may_lack_nodes = search.url.is_none() && started.is_partial(&own);
+                match all_answer(&search.secure(cluster.existing.clone())?, may_lack_nodes) {
                     Ok(()) => return Ok(()),
                     Err(why) => why,
                 }
@@ -193,8 +195,22 @@ fn await_cluster(project: &Project, started: &Started, search: Search<'_>) -> Re
     }
 }
 
-fn all_answer(existing: &Existing) -> Result<(), String> {
+/// A member that was not started, because it was not recognised, must not count as a failure of the user's cluster.
+fn all_answer(existing: &Existing, may_lack_nodes: bool) -> Result<(), String> {
     let found = ask(existing, Members::Listed)?;
     let down = found.spec().nodes.iter().find(|node| node.is_down);
-    down.map_or(Ok(()), |node| Err(format!("{} is down", node.name)))
+    if let Some(node) = down {
+        return Err(format!("{} is down", node.name));
+    }
+    if may_lack_nodes {
+        let whole = ask(existing, Members::Answering)?;
+        let mut members = whole.spec().view().into_iter().flat_map(|view| &view.members);
+        if let Some(peer) = members.find(|peer| peer.node.is_down) {
+            return Err(format!(
+                "the member {} is down; if its service was not started, name all nodes in --connect",
+                peer.node.name
+            ));
+        }
+    }
+    Ok(())
 }

@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 
 use super::super::recognise::word;
 use super::engine::{Engine, Inspected, run, texts};
+use super::script::commands;
 use crate::databases::live::{Existing, System, TestData};
 use crate::databases::manifests::server_of_image;
 
@@ -78,29 +79,38 @@ pub(super) fn is_server(engine: Engine, inspected: &Inspected, url: Option<&Exis
         .filter_map(|system| system.test_data.map(TestData::port))
         .any(|port| inspected.bound_ports.contains(&port));
     serves_clients
-        || starts_server(&command.join(" "), &|path| script(engine, inspected, path))
+        || is_server_command(command, &|path| script(engine, inspected, path))
         || server_of_image(&inspected.image).is_some() && has_default_command(engine, inspected)
 }
 
 /// Whether a command of this script starts a server. `read` returns the text of a script that it calls.
 fn starts_server(script: &str, read: &dyn Fn(&str) -> Option<String>) -> bool {
-    let script = script.replace("\\\n", " ");
-    let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
-    lines.flat_map(|line| line.split([';', '&', '|'])).any(|command| {
-        let words: Vec<&str> =
-            command.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
-        is_server_command(&words, read)
+    let commands = commands(script);
+    // A job may start a server in the background, load data, and exit.
+    let waits =
+        commands.last().is_some_and(|last| ["wait", "fg", "tail"].contains(&&*last.words[0]))
+            && commands.iter().all(|command| command.words[0] != "kill");
+    commands.iter().any(|command| {
+        let detaches = command
+            .words
+            .windows(2)
+            .any(|pair| pair[1] == "--fork" || pair == ["--daemonize", "yes"]);
+        (waits || !command.is_in_background && !detaches) && is_server_command(&command.words, read)
     })
 }
 
-fn is_server_command(words: &[&str], read: &dyn Fn(&str) -> Option<String>) -> bool {
+fn is_server_command(words: &[String], read: &dyn Fn(&str) -> Option<String>) -> bool {
     let [first, arguments @ ..] = words else { return false };
     let program = word(first);
     let is_option = |word: &str| word.starts_with('-');
-    if WRAPPERS.contains(&program)
-        || is_option(first)
-        || first.contains('=') && !first.contains(['(', '`'])
-    {
+    // Options only get here after a wrapper, as in `bash -ec SCRIPT`.
+    if is_option(first) && !first.starts_with("--") && first.contains('c') {
+        return arguments
+            .iter()
+            .find(|word| !is_option(word))
+            .is_some_and(|script| starts_server(script, read));
+    }
+    if WRAPPERS.contains(&program) || is_option(first) || first.contains('=') {
         return is_server_command(arguments, read);
     }
     if USER_SWITCHES.contains(&program) {
@@ -111,7 +121,9 @@ fn is_server_command(words: &[&str], read: &dyn Fn(&str) -> Option<String>) -> b
         return arguments.iter().any(|class| class.contains('.') && is_launcher(class, &[]));
     }
     if is_launcher(program, arguments) {
-        return !arguments.iter().any(|word| ["--version", "--help"].contains(word));
+        return !arguments
+            .iter()
+            .any(|word| ["--version", "--help", "--single"].contains(&word.as_str()));
     }
     let Some(text) = read(first) else { return false };
     // An entry point such as `docker-entrypoint.sh psql` does what its arguments say, whatever else it could do.
@@ -125,11 +137,13 @@ fn is_server_command(words: &[&str], read: &dyn Fn(&str) -> Option<String>) -> b
     }
 }
 
-fn is_launcher(program: &str, arguments: &[&str]) -> bool {
+fn is_launcher(program: &str, arguments: &[String]) -> bool {
     let mut launchers =
         System::all().flat_map(|system| system.launchers.unwrap_or(system.programs));
     launchers.any(|launcher| match launcher.split_once(' ') {
-        Some((name, subcommand)) => name == program && arguments.first() == Some(&subcommand),
+        Some((name, subcommand)) => {
+            name == program && arguments.first().is_some_and(|first| first == subcommand)
+        }
         None => *launcher == program.trim_end_matches(".sh").trim_end_matches(".py"),
     })
 }
@@ -148,8 +162,15 @@ fn script(engine: Engine, inspected: &Inspected, name: &str) -> Option<String> {
     paths.dedup();
     paths.iter().find_map(|path| {
         let source = format!("{}:{}", inspected.container.id, path.display());
+        // Podman copies nothing from a file that is mounted into a stopped container.
+        let of_host = || {
+            let (_, file) = inspected.sources.iter().find(|(inside, _)| inside == path)?;
+            std::fs::read_to_string(file).ok()
+        };
         run(&["sh", "-c", COPY, engine.name], &[&source])
             .ok()
+            .filter(|text| !text.is_empty())
+            .or_else(of_host)
             .filter(|text| !text.is_empty() && !text.contains('\0'))
     })
 }
@@ -205,14 +226,16 @@ mod tests {
             "psql -U postgres -h postgres",
             "consul kv put a 0",
             "echo mongod",
+            "echo \"Waiting; postgres is not up\"",
+            "redis-server & redis-cli flushall",
             "etcd --version",
             "cqlsh cassandra",
         ];
         let wrappers = [
             "CMD",
-            "sh -c CMD",
-            "bash -ec sleep 5 && exec CMD",
-            "sh -c until nc -z \\\n etcd 1; do sleep 1; done\n# ; etcd\nA=1 CMD",
+            "sh -c 'CMD'",
+            "bash -ec 'sleep 5 && exec CMD'",
+            "until nc -z \\\n etcd 1; do sleep 1; done\n# ; etcd\nA=1 CMD",
             "gosu postgres CMD",
             "su - postgres -c 'CMD'",
             "tini -- entrypoint.sh CMD",

@@ -109,10 +109,7 @@ impl Started {
         let names = |all: &[&Inspected]| {
             all.iter().map(|one| &*one.container.service).collect::<Vec<_>>().join(", ")
         };
-        warn_once(&format!(
-            "starting the database ({}); it is stopped again at the end",
-            names(&servers)
-        ));
+        warn_once(&format!("starting the database ({}) for this question", names(&servers)));
         if !others.is_empty() {
             warn_once(&format!(
                 "these services are not started, since they could change your data: {}",
@@ -124,6 +121,11 @@ impl Started {
         self.servers = servers.iter().map(|server| server.container.id.clone()).collect();
         self.start_servers(engine, own)?;
         Ok(self)
+    }
+
+    /// Whether it has left some of these containers stopped on purpose.
+    pub(super) fn is_partial(&self, own: &[Inspected]) -> bool {
+        (1..own.len()).contains(&self.servers.len())
     }
 
     /// Starts those of its servers that do not run, and returns the name of one. A server may exit if another one is not ready yet.
