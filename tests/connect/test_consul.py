@@ -46,11 +46,11 @@ def cluster():
 
 def test_doctor_keeps_the_keys_of_the_user(cluster):
     hosts, app, _ = cluster
-    for key in ("1", "config"):
+    for key in ("1", "2fa"):
         consul(hosts, f"kv put quorate/{key} mine")
     hosts.clean_up(f"consul://{app}@n2")
-    assert consul(hosts, "kv get -keys quorate/").split() == ["quorate/config"]
-    consul(hosts, "kv delete quorate/config")
+    assert consul(hosts, "kv get -keys quorate/").split() == ["quorate/2fa"]
+    consul(hosts, "kv delete quorate/2fa")
 
 
 def test_a_token_without_other_rights_finds_and_tests_all_servers(cluster):

@@ -119,9 +119,12 @@ def test_a_killed_run_is_cleaned_up_in_the_background_or_by_doctor(hosts):
         assert "another run uses it" in hosts.test(f"{USER}n1").text
         hosts.run(["sh", "-c", f"kill -{int(signal.SIGKILL)} {pid}"])
     hosts.until(lambda: keys(hosts) == ["other"], 60)
-    etcdctl(hosts, "put", "quorate/1", "1")
+    own = ["quorate/007", "quorate/1:name", "quorate/2fa/secret", "quorate/config"]
+    for key in [*own, "quorate/1", "quorate/3"]:
+        etcdctl(hosts, "put", key, "1")
     assert hosts.clean_up(f"{USER}n2").code == 0
-    assert keys(hosts) == ["other"]
+    assert keys(hosts) == ["other", *own]
+    etcdctl(hosts, "del", "--prefix", "quorate/")
 
 
 def test_the_removal_goes_on_after_the_run_has_ended():

@@ -98,6 +98,12 @@ pub(crate) const MARK: &str = "test data of Quorate";
 /// The register that marks test data in a store without comments. No client uses it.
 pub(crate) const MARK_KEY: crate::model::protocol::Key = 4_040_404_040;
 
+/// Whether a name is this prefix and a number as a run writes it. `quorate/2fa` and `quorate/007` are the user's.
+pub(crate) fn is_numbered(name: &str, prefix: &str) -> bool {
+    name.strip_prefix(prefix)
+        .is_some_and(|rest| rest.parse::<u64>().is_ok_and(|number| number.to_string() == rest))
+}
+
 /// A cluster that already runs.
 #[derive(Debug, Clone)]
 pub struct Existing {

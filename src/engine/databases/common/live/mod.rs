@@ -28,7 +28,9 @@ pub mod url;
 pub use super::row::System;
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
-pub(crate) use existing::{ADDRESS, DELETE, EXISTS, MARK, MARK_KEY, QUERIES, READY, TestData};
+pub(crate) use existing::{
+    ADDRESS, DELETE, EXISTS, MARK, MARK_KEY, QUERIES, READY, TestData, is_numbered,
+};
 pub use existing::{Address, COMMANDS, PASSWORD, PASSWORD_FILE, VERIFY};
 pub use existing::{Existing, commands_of};
 pub use facts::{IsolationMode, Mode, Program, Setting, SystemInfo};

@@ -21,7 +21,7 @@ use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::padding::padded;
 use crate::databases::live::{
-    Cluster, Dialect, MARK_KEY, Modes, Pending, Role, Service, Start, TestData,
+    Cluster, Dialect, MARK_KEY, Modes, Pending, Role, Service, Start, TestData, is_numbered,
 };
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
@@ -241,7 +241,8 @@ impl TestData for Consul {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        Box::pin(ask_for_all(cluster.node(node).endpoint(CLIENTS), Method::GET, "keys"))
+        let names = names(cluster.node(node).endpoint(CLIENTS));
+        Box::pin(async move { Ok(!names.await?.0.is_empty()) })
     }
 
     fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
@@ -251,12 +252,13 @@ impl TestData for Consul {
 
     fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
         let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move { ask_at(server, Method::GET, &MARK_KEY.to_string()).await })
+        Box::pin(
+            async move { Ok(ask_at(server, Method::GET, &MARK_KEY.to_string()).await?.is_some()) },
+        )
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let removed = ask_for_all(cluster.node(node).endpoint(CLIENTS), Method::DELETE, "recurse");
-        Box::pin(async move { removed.await.map(drop) })
+        Box::pin(remove_registers(cluster.node(node).endpoint(CLIENTS)))
     }
 }
 
@@ -269,24 +271,33 @@ fn log_in(server: &Endpoint) -> Http {
     http
 }
 
-/// Sends a request about all registers.
-/// They are numbered, so a key of the user such as `quorate/config` is not among them. Returns whether any was found.
-async fn ask_for_all(server: Endpoint, method: Method, option: &str) -> Result<bool, String> {
-    let mut is_found = false;
-    for digit in 0..=9 {
-        is_found |= ask_at(server.clone(), method.clone(), &format!("{digit}?{option}")).await?;
-    }
-    Ok(is_found)
+/// The names below `quorate/`: those of registers, and those of the user.
+async fn names(server: Endpoint) -> Result<(Vec<String>, Vec<String>), String> {
+    let Some(listed) = ask_at(server, Method::GET, "?keys").await? else {
+        return Ok(Default::default());
+    };
+    let keys: Vec<String> =
+        serde_json::from_slice(&listed.body).map_err(|error| error.to_string())?;
+    let names = keys.iter().filter_map(|key| key.strip_prefix("quorate/")).map(str::to_owned);
+    Ok(names.partition(|name| is_numbered(name, "")))
 }
 
-/// Sends a request for a path below `quorate/`. Returns whether that was found.
-async fn ask_at(server: Endpoint, method: Method, path: &str) -> Result<bool, String> {
+async fn remove_registers(server: Endpoint) -> Result<(), String> {
+    let (registers, others) = names(server.clone()).await?;
+    for path in if others.is_empty() { vec!["?recurse".to_owned()] } else { registers } {
+        ask_at(server.clone(), Method::DELETE, &path).await?;
+    }
+    Ok(())
+}
+
+/// Sends a request for a path below `quorate/`; `None` if that was not found.
+async fn ask_at(server: Endpoint, method: Method, path: &str) -> Result<Option<Answer>, String> {
     let request = HttpRequest::builder().method(method).uri(format!("/v1/kv/quorate/{path}"));
     let answer = log_in(&server).send(server, request, String::new()).await;
     let answer = answer.map_err(|error| error.to_string())?;
     match answer.status {
-        200 => Ok(true),
-        404 => Ok(false),
+        200 => Ok(Some(answer)),
+        404 => Ok(None),
         _ => Err(answer.text()),
     }
 }

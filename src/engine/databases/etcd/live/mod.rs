@@ -2,6 +2,7 @@
 
 mod discovery;
 mod internals;
+mod keys;
 mod lease;
 
 use std::io;
@@ -24,9 +25,7 @@ use crate::databases::live::capabilities::{
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::padding::padded;
-use crate::databases::live::{
-    Cluster, Dialect, MARK, MARK_KEY, Modes, Pending, Role, Service, Start, TestData,
-};
+use crate::databases::live::{Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData};
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
@@ -233,28 +232,19 @@ impl TestData for Etcd {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        Box::pin(has_any(Arc::clone(cluster), node, own_ranges()))
+        Box::pin(keys::exist(Arc::clone(cluster), node))
     }
 
     fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        let mut put = mark();
-        put["value"] = BASE64.encode(MARK).into();
-        Box::pin(async move { call(&cluster, node, "/v3/kv/put", &put).await.map(drop) })
+        Box::pin(keys::mark(Arc::clone(cluster), node))
     }
 
     fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        Box::pin(has_any(Arc::clone(cluster), node, vec![mark()]))
+        Box::pin(keys::is_marked(Arc::clone(cluster), node))
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            for range in own_ranges() {
-                call(&cluster, node, "/v3/kv/deleterange", &range).await?;
-            }
-            Ok(())
-        })
+        Box::pin(keys::remove(Arc::clone(cluster), node))
     }
 }
 
@@ -392,28 +382,6 @@ fn name(key: Key) -> String {
 fn all() -> Json {
     // In ASCII, 0 follows the slash.
     json!({ "key": BASE64.encode("quorate/"), "range_end": BASE64.encode("quorate0") })
-}
-
-/// The keys that runs write. They are numbered, so a key of the user such as `quorate/config` is not among them.
-fn own_ranges() -> Vec<Json> {
-    // In ASCII, the colon follows the digits.
-    let numbered = |prefix: &str| json!({ "key": BASE64.encode(format!("{prefix}0")), "range_end": BASE64.encode(format!("{prefix}:")) });
-    ["quorate/batch/", "quorate/locks/", "quorate/"].map(numbered).into()
-}
-
-fn mark() -> Json {
-    json!({ "key": BASE64.encode(format!("quorate/{MARK_KEY}")) })
-}
-
-async fn has_any(cluster: Arc<Cluster>, node: NodeId, ranges: Vec<Json>) -> Result<bool, String> {
-    for mut range in ranges {
-        range["count_only"] = true.into();
-        let found = call(&cluster, node, "/v3/kv/range", &range).await?;
-        if number(&found["count"]).is_some_and(|count| count > 0) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 fn encoded(value: Value) -> String {

@@ -21,7 +21,7 @@ use super::session::{
     explain, only, text,
 };
 use crate::cluster::spec::ClusterSpec;
-use crate::databases::live::Cluster;
+use crate::databases::live::{Cluster, is_numbered};
 use crate::model::protocol::Key;
 use crate::support::sort::StableSort as _;
 use crate::support::wording::counted;
@@ -264,8 +264,7 @@ pub(super) async fn of_tests(
     let all = metadata(session, among).await?.topics;
     let names = all.iter().filter(|topic| topic.error_code != UNKNOWN_TOPIC).map(name_of);
     // A topic of the user may start alike.
-    let is_ours =
-        |name: &&str| name.strip_prefix(PREFIX).is_some_and(|key| key.parse::<Key>().is_ok());
+    let is_ours = |name: &&str| is_numbered(name, PREFIX);
     Ok(names.filter(is_ours).map(str::to_owned).collect())
 }
 

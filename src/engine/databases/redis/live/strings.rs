@@ -6,6 +6,7 @@ use super::wire::{Command, CommandError, Connection, Reply, command};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::compat::release::before_0_2;
+use crate::databases::live::is_numbered;
 use crate::model::protocol::Key;
 
 /// The name of the setting in a view that says so, and its value.
@@ -48,14 +49,14 @@ async fn find(server: &mut Connection) -> Result<Vec<String>, String> {
     let (mut cursor, mut found) = ("0".to_owned(), Vec::new());
     loop {
         let scan =
-            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:[0-9]*").arg("COUNT").arg(1000);
+            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:*").arg("COUNT").arg(1000);
         let page = server.call(&scan).await.map_err(|error| explained(&error))?;
         let Reply::Array(page) = page else { return Err("expected an array".to_owned()) };
         let [Reply::Text(next), Reply::Array(keys)] = &page[..] else {
             return Err("expected a cursor and keys".to_owned());
         };
         found.extend(keys.iter().filter_map(|key| match key {
-            Reply::Text(key) => Some(key.clone()),
+            Reply::Text(key) if is_numbered(key, "quorate:") => Some(key.clone()),
             _ => None,
         }));
         if next == "0" {

@@ -26,6 +26,7 @@ use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::{
     Cluster, Dialect, MARK, MARK_KEY, Modes, Pending, Role, Service, Start, TestData, UrlOption,
+    is_numbered,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::{Condition, Promise};
@@ -251,7 +252,7 @@ async fn registers(session: &mut Session) -> io::Result<Vec<String>> {
     session.ask(Ask::Sync(&root)).await?.success(&root)?;
     let mut names = session.ask(Ask::Children(&root)).await?.success(&root)?.names()?;
     // Other znodes may start alike, such as the chroot of another run.
-    names.retain(|name| name.strip_prefix(PREFIX).is_some_and(|key| key.parse::<u64>().is_ok()));
+    names.retain(|name| is_numbered(name, PREFIX));
     // The mark has the longest name, and must be removed last.
     names.sort_unstable_by_key(String::len);
     Ok(names)
