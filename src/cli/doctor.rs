@@ -76,7 +76,11 @@ pub(super) fn doctor(args: &DoctorArgs) -> Result<Exit> {
             entry_at(&mut text, MARGIN, "leftovers", "none");
         }
         for what in &removed {
-            let about = format!("removed {what} of a killed run");
+            let about = if args.force {
+                format!("removed {what}")
+            } else {
+                format!("removed {what} of a killed run")
+            };
             entry_at(&mut text, MARGIN, "leftovers", &about);
         }
         if let Some(home) = unmarked {

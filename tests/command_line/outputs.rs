@@ -21,7 +21,7 @@ fn call_of(command: &str) -> &'static str {
         "check" => "check inputs/stale.jsonl",
         "compare" => COMPARE,
         "explain" => "explain etcd",
-        "measure" => "measure --connect redis://127.0.0.1:PORT --samples 2",
+        "measure" => "measure --connect redis://127.0.0.1:1",
         "merge" => "merge stored/campaigns/shard-1 --archive merged",
         "prove" => "prove --r 1 --w 1",
         "recommend" => "recommend etcd",
@@ -38,7 +38,6 @@ fn call_of(command: &str) -> &'static str {
 
 /// A call for each option that writes a file, from the help that clap makes of the command line's definition.
 fn calls_with_outputs(shell: &Shell) -> Vec<(String, String)> {
-    let port = super::fake_redis::FakeRedis::start(1, &[]).ports[0].to_string();
     let overview = shell.quorate("--help").ends(0).out;
     let commands =
         overview.lines().filter_map(|line| Some(line.strip_prefix("  ")?.split_once("  ")?.0));
@@ -56,7 +55,7 @@ fn calls_with_outputs(shell: &Shell) -> Vec<(String, String)> {
                 } else {
                     call_of(command)
                 };
-                all.push((call.replace("PORT", &port), option.to_owned()));
+                all.push((call.to_owned(), option.to_owned()));
             }
         }
     }
@@ -69,6 +68,7 @@ fn no_option_that_writes_a_file_changes_any_kind_of_input() {
     let shell = of_release("5447476");
     let history = fs::read(shell.path("inputs/stale.jsonl")).unwrap();
     shell.write("typo.toml", "[cluster\n");
+    shell.write("Dockerfile", "FROM scratch\n");
     shell.write("workload", WORKLOAD);
     shell.write("history.xml", &history);
     shell.write("torn.json", &history[3..]);
@@ -88,6 +88,7 @@ fn no_option_that_writes_a_file_changes_any_kind_of_input() {
         ("torn.json", ""),
         ("link.md", ""),
         ("workload", ""),
+        ("Dockerfile", ""),
         ("typo.toml", ""),
         ("workloads/protocols/c-new-old-inversion.toml", ""),
         ("inputs/known.toml", ""),
@@ -120,10 +121,13 @@ fn no_option_that_writes_a_file_changes_any_kind_of_input() {
 #[test]
 fn every_output_replaces_an_empty_file_and_then_itself() {
     let shell = of_release("5447476");
-    // Fitting a model takes a real cluster.
+    // A name that is no file name is written into the shrunk workload.
+    fs::rename(shell.path("stored/runs/stale"), shell.path("stored/runs/Stale")).unwrap();
+    // A measurement takes a real cluster.
     for (call, option) in
-        calls_with_outputs(&shell).iter().filter(|(_, option)| option != "--save-model")
+        calls_with_outputs(&shell).iter().filter(|(call, _)| !call.starts_with("measure"))
     {
+        let call = call.replace("runs/stale", "runs/Stale");
         shell.write("out", "");
         for _ in 0..2 {
             let called = shell.quorate(&format!("{call} {option} out"));
@@ -201,4 +205,11 @@ fn a_file_that_no_option_names_is_only_replaced_if_quorate_wrote_it() {
 fn two_outputs_do_not_share_a_file() {
     let err = Shell::new().quorate("run --junit out --html ./out").ends(254).err;
     assert!(err.contains("writes that file too"), "{err}");
+}
+
+#[test]
+fn a_report_may_be_in_a_store_that_does_not_exist_yet() {
+    let shell = Shell::new();
+    shell.quorate("run --seed 1 --ops 100 --nemesis none --store ci --junit ci/j.xml").ends(0);
+    assert!(shell.path("ci/j.xml").is_file());
 }

@@ -53,7 +53,7 @@ pub(super) enum Content {
     Empty,
     Output(Kind),
     History,
-    /// A workload, other TOML, or a file of a database.
+    /// A workload, other TOML, or a script.
     Configuration,
     /// Other JSON, EDN, XML or CSV.
     Data,
@@ -73,7 +73,10 @@ impl Content {
             Self::History
         } else if head.contains('\0') {
             Self::Binary
-        } else if head.parse::<toml::Table>().is_ok_and(|table| !table.is_empty()) {
+        } else if head.starts_with("#!")
+            || is_build_file(path)
+            || head.parse::<toml::Table>().is_ok_and(|table| !table.is_empty())
+        {
             Self::Configuration
         } else if head.starts_with(['{', '[', '(', '<']) || first_line.contains([',', ';', '\t']) {
             Self::Data
@@ -88,6 +91,12 @@ impl Content {
         let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
         match self {
             Self::Empty => true,
+            _ if kind == Kind::Markdown
+                && std::env::var_os("GITHUB_STEP_SUMMARY")
+                    .is_some_and(|summary| summary == path) =>
+            {
+                true
+            }
             Self::Output(old) => old == kind || old.is_report() && kind.is_report(),
             Self::History | Self::Configuration | Self::Binary => false,
             // The summary of a CI job may have any name, and any text of earlier steps.
@@ -160,6 +169,12 @@ fn kind_of(head: &str) -> Option<Kind> {
         (Kind::Workload, is_reproduction(head)),
     ];
     signs.into_iter().find_map(|(kind, fits)| fits.then_some(kind))
+}
+
+/// Whether it has a name such as `Dockerfile` or `Makefile`.
+fn is_build_file(path: &Path) -> bool {
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    ["Containerfile", "Dockerfile", "Jenkinsfile", "Makefile", "Vagrantfile"].contains(&&*stem)
 }
 
 fn is_history(path: &Path) -> bool {

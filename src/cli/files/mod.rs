@@ -156,6 +156,11 @@ pub(super) fn is_any_missing() -> bool {
 
 /// Creates a file that must not exist.
 pub(super) fn create_new(path: &Path) -> Result<File> {
+    ensure!(
+        !path.exists(),
+        "cannot create {}: it exists; delete it, or choose another name",
+        path.display()
+    );
     File::create_new(path).with_context(|| format!("cannot create {}", path.display()))
 }
 

@@ -31,6 +31,12 @@ pub(in crate::cli) fn check_outputs(matches: &ArgMatches) -> Result<()> {
     outputs.retain(|(_, file)| !is_stream(file));
     for (index, (option, file)) in outputs.iter().enumerate() {
         let context = || format!("{option} {}", file.display());
+        if let Ok(Some(store)) = matches.try_get_one::<PathBuf>("store")
+            && store == parent(file)
+        {
+            // The command would create it anyway.
+            fs::create_dir_all(store).with_context(context)?;
+        }
         check_file(option, file, &inputs).with_context(context)?;
         if let Some((other, _)) =
             outputs[..index].iter().find(|(_, other)| is_same_place(file, other))

@@ -11,6 +11,7 @@ const REPRODUCTIONS: [&str; 5] = [
 
 /// Whether this text is the beginning of a workload that `shrink` or `prove` has saved.
 pub fn is_reproduction(text: &str) -> bool {
-    let about = text.lines().next().and_then(|line| line.strip_prefix("about = "));
+    // Only a name and a seed may come before it.
+    let about = text.lines().take(3).find_map(|line| line.strip_prefix("about = "));
     about.is_some_and(|about| REPRODUCTIONS.iter().any(|phrase| about.contains(phrase)))
 }
