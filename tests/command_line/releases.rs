@@ -119,16 +119,17 @@ fn a_run_on_real_nodes_is_checked_in_the_order_of_its_lines() {
 #[test]
 fn a_report_is_not_replaced_by_one_with_less() {
     let shell = of_release("dff405d");
-    let page = "<template id=\"spacetime-0\"><svg/></template>";
+    // Only a page with the theme counts as Quorate's own.
+    let page = "<html><style>--good-ground:</style><template id=\"spacetime-0\"><svg/></template>";
     shell.write("stored/runs/stale/report.html", page);
     let called = shell.quorate("report stored/runs/stale --junit run.xml").ends(0);
     assert!(called.err.contains("is kept") && called.out.contains("stale read"), "{called:#?}");
     assert_eq!(fs::read_to_string(shell.path("stored/runs/stale/report.html")).unwrap(), page);
 
-    shell.write("stored/runs/abd/report.html", "good");
+    shell.write("stored/runs/abd/report.html", page);
     shell.write("stored/runs/abd/verdict.json", r#"{"version": 2}"#);
     assert!(shell.quorate("report stored/runs/abd").ends(254).err.contains("no headline"));
-    assert_eq!(fs::read_to_string(shell.path("stored/runs/abd/report.html")).unwrap(), "good");
+    assert_eq!(fs::read_to_string(shell.path("stored/runs/abd/report.html")).unwrap(), page);
 }
 
 #[test]
@@ -144,8 +145,14 @@ fn an_old_campaign_is_continued_and_keeps_its_files() {
         for (path, bytes) in before {
             let totals = ["about.json", "result.json", "summary.json"];
             let is_progress = totals.iter().any(|name| path.ends_with(name));
+            // A plan in the current format records the higher number of runs.
+            let is_extended = path.ends_with("campaign.json") && {
+                let plan: serde_json::Value = serde_json::from_slice(&bytes).unwrap();
+                let extended = plan.to_string().replace("\"runs\":4", "\"runs\":8");
+                read_json(&path) == extended.parse::<serde_json::Value>().unwrap()
+            };
             assert!(
-                is_progress || fs::read(&path).unwrap().starts_with(&bytes),
+                is_progress || is_extended || fs::read(&path).unwrap().starts_with(&bytes),
                 "{}",
                 path.display()
             );
