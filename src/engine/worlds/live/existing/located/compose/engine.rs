@@ -53,6 +53,8 @@ pub(super) struct Inspected {
     pub(super) bind_mounts: Vec<PathBuf>,
     /// Each of its paths that is mounted from the engine's host, with the path there.
     pub(super) sources: Vec<(PathBuf, PathBuf)>,
+    /// Its named volumes in a place such as `/data` or `/var/lib/etcd`.
+    pub(super) data_volumes: Vec<String>,
     /// The ids of the containers that Podman starts with it.
     pub(super) required: Vec<String>,
     /// The Compose files from which it was created.
@@ -80,6 +82,15 @@ fn text(json: &Json) -> String {
 
 pub(super) fn texts(json: &Json) -> Vec<String> {
     json.as_array().into_iter().flatten().map(text).collect()
+}
+
+fn data_volume(mount: &Json) -> Option<String> {
+    let name = text(&mount["Name"]);
+    // A job gets the anonymous volumes of the server's image, too.
+    let is_anonymous = name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_for_data =
+        ["data", "/var/lib/"].iter().any(|part| text(&mount["Destination"]).contains(part));
+    (is_for_data && !is_anonymous).then_some(name)
 }
 
 /// The files in the labels of a container.
@@ -229,6 +240,7 @@ impl Inspected {
             sources: mounts("bind")
                 .map(|mount| (text(&mount["Destination"]).into(), text(&mount["Source"]).into()))
                 .collect(),
+            data_volumes: mounts("volume").filter_map(data_volume).collect(),
             required: texts(&json["Dependencies"]),
             hosts: ["NetworkMode", "PidMode", "IpcMode"].into_iter().filter_map(host).collect(),
             files: config_files(labels),

@@ -9,6 +9,8 @@ pub(super) struct SimpleCommand {
     /// Without their quotes. Variables are not expanded.
     pub(super) words: Vec<String>,
     pub(super) is_in_background: bool,
+    /// Whether it follows `||`.
+    pub(super) is_fallback: bool,
 }
 
 pub(super) fn commands(script: &str) -> Vec<SimpleCommand> {
@@ -34,7 +36,11 @@ pub(super) fn commands(script: &str) -> Vec<SimpleCommand> {
                 let is_doubled = letter != '\n' && letters.next_if_eq(&letter).is_some();
                 current.is_in_background =
                     letter == '&' && !is_doubled && letters.peek() != Some(&'>');
-                all.push(take(&mut current));
+                if !current.words.is_empty() {
+                    all.push(take(&mut current));
+                }
+                current.is_fallback |= letter == '|' && is_doubled;
+                current.is_in_background = false;
                 if letter == '\n' {
                     for delimiter in take(&mut delimiters) {
                         skip_lines_until(&mut letters, &delimiter);

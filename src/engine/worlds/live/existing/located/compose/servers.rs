@@ -1,7 +1,8 @@
 //! Tells the servers of a database from jobs and applications, while none of them runs.
 //!
 //! A seed job often has the image and the variables of its server, and names the server in its arguments, as in
-//! `psql -h postgres`. So what counts is the program that a container starts. What is not recognised is not started.
+//! `psql -h postgres`. It may even share a script with the server. So a container only counts if its command cannot end
+//! in anything but a server, or if it has a port or a volume that only a server would have. The others are not started.
 
 use std::path::Path;
 
@@ -9,7 +10,7 @@ use serde_json::Value as Json;
 
 use super::super::recognise::word;
 use super::engine::{Engine, Inspected, run, texts};
-use super::script::commands;
+use super::script::{SimpleCommand, commands};
 use crate::databases::live::{Existing, System, TestData};
 use crate::databases::manifests::server_of_image;
 
@@ -60,8 +61,25 @@ const CONFIGURATION: [&str; 17] = [
     "yml",
 ];
 
+/// Whether a command starts a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Starts {
+    Never,
+    /// A variable or an argument decides that.
+    Maybe,
+    Always,
+}
+
+/// Returns the text of a script by its name.
+type Read<'a> = &'a dyn Fn(&str) -> Option<String>;
+
 /// Whether a container runs a node or a helper of a database.
-pub(super) fn is_server(engine: Engine, inspected: &Inspected, url: Option<&Existing>) -> bool {
+pub(super) fn is_server(
+    engine: Engine,
+    inspected: &Inspected,
+    all: &[Inspected],
+    url: Option<&Existing>,
+) -> bool {
     let Inspected { container, command, .. } = inspected;
     if url.is_some_and(|url| url.nodes.iter().any(|node| container.is_called(node))) {
         return true;
@@ -78,63 +96,94 @@ pub(super) fn is_server(engine: Engine, inspected: &Inspected, url: Option<&Exis
     let serves_clients = System::all()
         .filter_map(|system| system.test_data.map(TestData::port))
         .any(|port| inspected.bound_ports.contains(&port));
-    serves_clients
-        || is_server_command(command, &|path| script(engine, inspected, path))
+    if serves_clients
         || server_of_image(&inspected.image).is_some() && has_default_command(engine, inspected)
+    {
+        return true;
+    }
+    match of_command(command, &|path| script(engine, inspected, path)) {
+        Starts::Never => false,
+        Starts::Maybe => inspected.data_volumes.iter().any(|volume| {
+            let users = all
+                .iter()
+                .filter(|other| other.resources.iter().any(|resource| resource.name == *volume));
+            users.count() == 1
+        }),
+        Starts::Always => true,
+    }
 }
 
-/// Whether a command of this script starts a server. `read` returns the text of a script that it calls.
-fn starts_server(script: &str, read: &dyn Fn(&str) -> Option<String>) -> bool {
-    let commands = commands(script);
-    // A job may start a server in the background, load data, and exit.
-    let waits =
-        commands.last().is_some_and(|last| ["wait", "fg", "tail"].contains(&&*last.words[0]))
-            && commands.iter().all(|command| command.words[0] != "kill");
-    commands.iter().any(|command| {
-        let detaches = command
-            .words
-            .windows(2)
-            .any(|pair| pair[1] == "--fork" || pair == ["--daemonize", "yes"]);
-        (waits || !command.is_in_background && !detaches) && is_server_command(&command.words, read)
+fn of_command(words: &[String], read: Read<'_>) -> Starts {
+    let [first, arguments @ ..] = words else { return Starts::Never };
+    let program = word(first);
+    let is_option = |word: &str| word.starts_with('-');
+    let operand = arguments.iter().position(|word| !is_option(word));
+    // Options only get here after a wrapper, as in `bash -ec SCRIPT`.
+    if is_option(first) && !first.starts_with("--") && first.contains('c') {
+        return operand.map_or(Starts::Never, |script| of_script(&arguments[script], &[], read));
+    }
+    let is_label_of_case = first.ends_with(')') && !first.contains('(');
+    if WRAPPERS.contains(&program) || is_option(first) || first.contains('=') || is_label_of_case {
+        return of_command(arguments, read);
+    }
+    if USER_SWITCHES.contains(&program) {
+        return operand.map_or(Starts::Never, |user| of_command(&arguments[user + 1..], read));
+    }
+    let has_main_class = program == "java"
+        && arguments.iter().any(|class| class.contains('.') && is_launcher(class, &[]));
+    if has_main_class || is_launcher(program, arguments) {
+        let exits = arguments
+            .iter()
+            .any(|word| ["--version", "--help", "--single"].contains(&word.as_str()));
+        return if exits { Starts::Never } else { Starts::Always };
+    }
+    let Some(text) = read(first) else { return Starts::Never };
+    // A script may call itself, so only the scripts among its arguments are followed.
+    of_script(&text, arguments, &|name| {
+        (name != first && arguments.iter().any(|word| word == name)).then(|| read(name))?
     })
 }
 
-fn is_server_command(words: &[String], read: &dyn Fn(&str) -> Option<String>) -> bool {
-    let [first, arguments @ ..] = words else { return false };
-    let program = word(first);
-    let is_option = |word: &str| word.starts_with('-');
-    // Options only get here after a wrapper, as in `bash -ec SCRIPT`.
-    if is_option(first) && !first.starts_with("--") && first.contains('c') {
-        return arguments
-            .iter()
-            .find(|word| !is_option(word))
-            .is_some_and(|script| starts_server(script, read));
+/// A script always starts a server if that is its last command, and no branch leaves before it:
+///
+/// ```sh
+/// if [ "$ROLE" = load ]; then load-data; exit 0; fi    # without this line, it always does
+/// exec redis-server
+/// ```
+fn of_script(script: &str, arguments: &[String], read: Read<'_>) -> Starts {
+    let commands = commands(script);
+    let calls = |command: &SimpleCommand, name: &str| command.words.iter().any(|word| word == name);
+    // In `wait-for.sh etcd 2379 etcdctl …`, the first argument is a host.
+    let arguments =
+        if commands.iter().any(|command| calls(command, "shift")) { &[] } else { arguments };
+    // A job may start a server in the background, load data, and exit.
+    let waits =
+        commands.last().is_some_and(|last| ["wait", "fg", "tail"].contains(&&*last.words[0]))
+            && !commands.iter().any(|command| calls(command, "kill"));
+    let mut any = Starts::Never;
+    let mut last = Starts::Never;
+    let mut leaves_early = false;
+    for command in &commands {
+        let mut words = command.words.clone();
+        let passes_on = words.pop_if(|word| ["$@", "${@}"].contains(&word.as_str())).is_some();
+        if passes_on {
+            words.extend_from_slice(arguments);
+        }
+        let detaches = command.is_in_background
+            || words.windows(2).any(|pair| pair[1] == "--fork" || pair == ["--daemonize", "yes"]);
+        last = if detaches && !waits { Starts::Never } else { of_command(&words, read) };
+        any = any.max(last);
+        let fails = words.last().is_some_and(|code| code.parse::<u8>().is_ok_and(|code| code > 0));
+        let calls_itself = words.iter().any(|word| word == "$0" || word.contains("BASH_SOURCE"));
+        leaves_early |= calls(command, "exit") && !fails
+            || calls(command, "exec") && last != Starts::Always && !calls_itself;
     }
-    if WRAPPERS.contains(&program) || is_option(first) || first.contains('=') {
-        return is_server_command(arguments, read);
-    }
-    if USER_SWITCHES.contains(&program) {
-        let user = arguments.iter().position(|word| !is_option(word));
-        return user.is_some_and(|user| is_server_command(&arguments[user + 1..], read));
-    }
-    if program == "java" {
-        return arguments.iter().any(|class| class.contains('.') && is_launcher(class, &[]));
-    }
-    if is_launcher(program, arguments) {
-        return !arguments
-            .iter()
-            .any(|word| ["--version", "--help", "--single"].contains(&word.as_str()));
-    }
-    let Some(text) = read(first) else { return false };
-    // An entry point such as `docker-entrypoint.sh psql` does what its arguments say, whatever else it could do.
-    let obeys_arguments = ["exec \"$@\"", "exec $@", "case ", "$1\" =", "$1 ="]
-        .iter()
-        .any(|sign| text.contains(sign));
-    if obeys_arguments && arguments.first().is_some_and(|word| !is_option(word)) {
-        is_server_command(arguments, read)
-    } else {
-        starts_server(&text, &|_| None)
-    }
+    let is_straight =
+        !commands.iter().any(|command| calls(command, "fi") || calls(command, "esac"));
+    let ends_in_server = last == Starts::Always
+        && !commands.last().is_some_and(|command| command.is_fallback)
+        || waits && is_straight;
+    if ends_in_server && !leaves_early { any } else { any.min(Starts::Maybe) }
 }
 
 fn is_launcher(program: &str, arguments: &[String]) -> bool {
@@ -179,6 +228,10 @@ fn script(engine: Engine, inspected: &Inspected, name: &str) -> Option<String> {
 fn has_default_command(engine: Engine, inspected: &Inspected) -> bool {
     let printed = run(&[engine.name, "image", "inspect"], &[&inspected.image]).unwrap_or_default();
     let Ok(image) = serde_json::from_str::<Json>(&printed) else { return false };
+    // An image that the user has built may do anything, whatever its name.
+    if texts(&image[0]["RepoDigests"]).iter().all(|source| source.starts_with("localhost/")) {
+        return false;
+    }
     let [entry_point, default] = ["Entrypoint", "Cmd"].map(|name| texts(&image[0]["Config"][name]));
     inspected.command.strip_prefix(&entry_point[..]).is_some_and(|arguments| {
         let before_options = |words: &[String]| {
@@ -251,11 +304,62 @@ mod tests {
                 };
                 let script = wrapper.replace("CMD", command);
                 assert_eq!(
-                    starts_server(&script, &read),
+                    of_script(&script, &[], &read) == Starts::Always,
                     servers.contains(command),
                     "{script}: {command}"
                 );
             }
         }
+    }
+
+    /// Every script that counts as a server must start one in a real shell, whatever its variables are.
+    #[test]
+    fn the_shell_agrees_that_a_server_always_starts() {
+        let lines = [
+            "echo 'a; etcd'",
+            "shift",
+            "[ $ROLE = job ] && exit",
+            "if [ $ROLE = job ]; then exec true; fi",
+            "case $ROLE in job) true ;; *) exec etcd ;; esac",
+            "[ $ROLE = job ] || etcd",
+            "[ $ROLE = db ] && exec etcd; true",
+            "if [ $ROLE = job ]\nthen\n exit 0\nfi",
+            "exec etcd",
+            "exec \"$@\"",
+        ];
+        let dir = tempfile::tempdir().unwrap();
+        let create = "printf '#!/bin/sh\\necho SERVER' > etcd && chmod +x etcd";
+        assert!(
+            std::process::Command::new("sh")
+                .args(["-c", create])
+                .current_dir(&dir)
+                .status()
+                .unwrap()
+                .success()
+        );
+        let mut servers = 0;
+        for script in
+            lines.iter().flat_map(|first| lines.map(|second| format!("{first}\n{second}")))
+        {
+            for argument in ["etcd", "true"] {
+                if of_script(&script, &[argument.to_owned()], &|_| None) != Starts::Always {
+                    continue;
+                }
+                servers += 1;
+                for role in ["job", "db"] {
+                    let mut shell = std::process::Command::new("sh");
+                    shell.args(["-c", &script, "sh", argument]).env("ROLE", role);
+                    let output = shell
+                        .env("PATH", format!("{}:/usr/bin:/bin", dir.path().display()))
+                        .output()
+                        .unwrap();
+                    assert!(
+                        String::from_utf8_lossy(&output.stdout).contains("SERVER"),
+                        "{role}, {argument}: {script}"
+                    );
+                }
+            }
+        }
+        assert!(servers >= 10, "{servers}");
     }
 }

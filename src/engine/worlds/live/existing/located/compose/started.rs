@@ -90,9 +90,9 @@ impl Started {
         own: &[Inspected],
         search: Search<'_>,
     ) -> Result<Self, String> {
-        const WAY_OUT: &str = "expected a database that is up, or --connect with its services, as in etcd://SERVICE,SERVICE";
+        const WAY_OUT: &str = "expected a database that is up, or --connect with its services, as in SYSTEM://SERVICE,SERVICE. `explain --from` reads the file, and starts nothing";
         let (mut servers, others): (Vec<_>, Vec<_>) =
-            own.iter().partition(|one| is_server(engine, one, search.url));
+            own.iter().partition(|one| is_server(engine, one, own, search.url));
         if servers.is_empty() {
             return Err(format!(
                 "no service was recognised as a database, and starting them all could repeat a job on your data; {WAY_OUT}"
@@ -220,7 +220,7 @@ fn has_data(
     }
     // An application often mounts its source code, which is no data.
     let mut servers: Vec<&Inspected> =
-        own.iter().filter(|one| is_server(engine, one, search.url)).collect();
+        own.iter().filter(|one| is_server(engine, one, own, search.url)).collect();
     if servers.is_empty() {
         servers = own.iter().collect();
     }
