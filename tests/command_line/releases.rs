@@ -147,9 +147,8 @@ fn an_old_campaign_is_continued_and_keeps_its_files() {
             let is_progress = totals.iter().any(|name| path.ends_with(name));
             // A plan in the current format records the higher number of runs.
             let is_extended = path.ends_with("campaign.json") && {
-                let plan: serde_json::Value = serde_json::from_slice(&bytes).unwrap();
-                let extended = plan.to_string().replace("\"runs\":4", "\"runs\":8");
-                read_json(&path) == extended.parse::<serde_json::Value>().unwrap()
+                let extended = read_json(&bytes).to_string().replace("\"runs\":4", "\"runs\":8");
+                read_json(&fs::read(&path).unwrap()) == read_json(extended.as_bytes())
             };
             assert!(
                 is_progress || is_extended || fs::read(&path).unwrap().starts_with(&bytes),
