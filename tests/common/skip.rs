@@ -50,6 +50,6 @@ pub(crate) fn skip(needs: impl Display) {
         env::var_os("CI").is_some_and(|value| value == "true") || env::var_os("NEXTEST").is_some();
     assert!(!must_run, "no test is skipped in CI or under nextest, and this one needs {needs}");
     NEEDS.with_borrow_mut(|all| {
-        all.as_mut().expect("only a test's own thread skips it").push(needs.to_string())
+        all.as_mut().expect("only a test's own thread skips it").push(needs.to_string());
     });
 }

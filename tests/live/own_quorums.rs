@@ -224,7 +224,7 @@ fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
 
 /// Campaigns of five minutes. What they find depends on the machine, so they belong to `.ci/weekly`.
 mod at_length {
-    use super::*;
+    use super::{Value, copy_of, fs, is_possible, project, read_json};
 
     /// Whether a default campaign accuses a store.
     fn is_accused(store: &str, flaw: &str) -> bool {
