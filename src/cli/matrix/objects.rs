@@ -200,7 +200,8 @@ impl World for Journal {
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
-        let next = self.completions.pop_front_if(|(at, _)| *at <= until);
+        let is_due = self.completions.front().is_some_and(|(at, _)| *at <= until);
+        let next = if is_due { self.completions.pop_front() } else { None };
         self.now = self.now.max(next.as_ref().map_or(until, |(at, _)| *at));
         next.map(|(_, completion)| (self.now, completion))
     }

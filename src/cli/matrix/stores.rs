@@ -191,7 +191,11 @@ impl Store {
     }
 
     fn apply_updates(&mut self, is_due: impl Fn(Nanos, &Update) -> bool) {
-        for (_, update) in self.updates.extract_if(.., |(at, ..), update| is_due(*at, update)) {
+        let (due, later) = std::mem::take(&mut self.updates)
+            .into_iter()
+            .partition(|((at, ..), update)| is_due(*at, update));
+        self.updates = later;
+        for update in due.into_values() {
             let stored = self.replicas[update.node].entry(update.key).or_default();
             if update.version > stored.0 || self.design == Design::LastArrivalWins {
                 *stored = (update.version, update.value);
