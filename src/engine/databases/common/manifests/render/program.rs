@@ -129,7 +129,8 @@ impl Stage {
     pub(super) fn run(&self, programs: Alternatives, arguments: &[OsString]) -> Option<Output> {
         let folders = self.trusted_folders();
         programs.iter().find_map(|(name, first)| {
-            let program = folders.iter().map(|it| it.join(name)).find(|it| it.is_file())?;
+            let program =
+                folders.iter().map(|folder| folder.join(name)).find(|path| path.is_file())?;
             let isolated = if self.may_fetch { None } else { without_network(&program) };
             let mut command = isolated.unwrap_or_else(|| Command::new(program));
             let is_kept = |(name, _): &(OsString, OsString)| {
