@@ -79,10 +79,6 @@ pub(super) struct DatabaseArgs {
     down: Vec<String>,
 }
 
-/// The settings of a database that a simulated cluster models.
-#[derive(Debug, Clone)]
-pub(super) struct Modelled(pub(super) DatabaseConfig);
-
 /// The path and the text of a file, or of standard input.
 fn read(path: &Path) -> Result<(String, String)> {
     let name = path.display().to_string();
@@ -183,11 +179,9 @@ impl DatabaseArgs {
         options.replicas.clone_from(&self.rf);
         options.settings = self.of("").settings;
         options.counts = counts;
-        options.racks.clone_from(&self.racks);
-        options.zones.clone_from(&self.zone);
         options.nodes.clone_from(&self.node);
         options.controllers.clone_from(&self.controllers);
-        options.down.clone_from(&self.down);
+        self.add_places(&mut options);
         if let Some(path) = system.filter(|name| is_server_file(name)) {
             Self::describe_server(path, &mut options)?;
         }
@@ -259,38 +253,45 @@ impl DatabaseArgs {
         like.is_some() || !self.from.is_empty()
     }
 
-    /// Replaces the cluster of a workload by the model of the database, and warns of what that leaves out. Fails if
-    /// there are options but no database.
-    pub(super) fn simulate(
-        &self,
-        like: Option<&str>,
-        counts: Vec<String>,
-        file: &mut File,
-    ) -> Result<Option<Modelled>> {
-        if let Some(config) = file.database().cloned().filter(|_| !self.is_named(like)) {
-            return self.after(&config).simulate(Some(&config.system), counts, file);
-        }
-        if !self.is_named(like) {
-            return self.refuse().map(|()| None);
-        }
-        let (modelled, notes) = self.model(like, counts, file)?;
-        for note in notes {
-            tracing::warn!("{note}");
-        }
-        Ok(Some(modelled))
+    /// These options with levels from `--r` and `--w`. A level that is then given twice is refused like any other setting.
+    pub(super) fn with_levels(&self, [read, write]: [Option<String>; 2]) -> Self {
+        let mut all = self.clone();
+        all.set.extend(read.map(|level| ("read".to_owned(), level)));
+        all.set.extend(write.map(|level| ("write".to_owned(), level)));
+        all
     }
 
-    /// Replaces the cluster of a workload by the model of the database. Returns notes on what that leaves out, too.
-    pub(super) fn model(
-        &self,
-        like: Option<&str>,
-        counts: Vec<String>,
-        file: &mut File,
-    ) -> Result<(Modelled, Vec<String>)> {
-        let deployment = self.deployment(like, counts)?;
-        let (config, left_out) = deployment.simulated().map_err(Error::msg)?;
-        file.like(&config)?;
-        Ok((Modelled(config), deployment.notes.iter().chain(&left_out).cloned().collect()))
+    /// The cluster of a workload as plain quorums, if these have all settings of the workload and of these options.
+    pub(super) fn plain_quorums(&self, file: &File) -> Option<DatabaseConfig> {
+        let config = file.as_plain_quorums()?;
+        let system = System::named(&config.system)?;
+        let is_known = |(name, value): &(String, String)| {
+            let first = value.split(',').next().unwrap_or_default();
+            system.setting(name).is_some() || system.resolve(name, first, 1, &Vec::new()).is_ok()
+        };
+        self.of("").settings.iter().all(is_known).then_some(config)
+    }
+
+    /// Gives the protocol of a workload the values of `--set` and `--with`. Returns the other options.
+    pub(super) fn set_fields(&self, file: &mut File) -> Result<Self> {
+        for (name, value) in &self.set {
+            file.set_of_cluster(name, value)?;
+        }
+        for flag in &self.with {
+            file.set_of_cluster(flag, "true")?;
+        }
+        Ok(Self { set: Vec::new(), with: Vec::new(), ..self.clone() })
+    }
+
+    /// These options without those that only say where nodes are, or that they are down.
+    pub(super) fn without_places(&self) -> Self {
+        Self { racks: Vec::new(), zone: Vec::new(), down: Vec::new(), ..self.clone() }
+    }
+
+    pub(super) fn add_places(&self, options: &mut Options) {
+        options.racks.clone_from(&self.racks);
+        options.zones.clone_from(&self.zone);
+        options.down.clone_from(&self.down);
     }
 
     /// Takes the number of replicas from another option, such as `--n`. Fails if `--rf` is given, too.
@@ -346,7 +347,7 @@ impl DatabaseArgs {
 
     /// Gives the installed system of a workload the replicas and settings of the cluster that these options describe, and
     /// warns of what that leaves out.
-    pub(super) fn start(&self, counts: Vec<String>, file: &mut File) -> Result<()> {
+    pub(super) fn start(&self, counts: Vec<String>, file: &mut File) -> Result<Options> {
         let workload = file.to_spec()?;
         let Target::Installed(RealCluster { system, .. }) = &workload.target else {
             bail!(
@@ -354,12 +355,13 @@ impl DatabaseArgs {
             );
         };
         let vendor = settings_of(system).map_or(system.facts().name, |vendor| vendor.name);
-        let deployment = self.deployment(Some(vendor), counts)?;
+        let options = self.options(Some(vendor), counts)?;
+        let deployment = options.deployment().map_err(Error::msg)?;
         let left_out = deployment.start(system, file)?;
         for note in deployment.notes.iter().chain([&left_out]) {
             tracing::warn!("{note}");
         }
-        Ok(())
+        Ok(options)
     }
 
     /// Gives a real system these options, except for the levels. Fails if one only describes a deployment.

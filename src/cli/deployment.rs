@@ -7,10 +7,12 @@ use clap::Args;
 use quorate_engine::campaigns::recommend::{Candidate, rank};
 use quorate_engine::cluster::Deployment;
 use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::explain::{Asked, Lint, Options, Question, Review, Search, Unmet};
-use quorate_engine::workloads::Caveats;
+use quorate_engine::explain::{Asked, Conclusion, Lint, Options, Question, Review, Search, Unmet};
+use quorate_engine::runs::judge::gate;
+use quorate_engine::workloads::{Caveats, RunSpec};
 use quorate_output::report::{
-    Document, Drawn, Explained, measured_requirements, required, skipped_junit, unmet_in_simulation,
+    Document, Drawn, Explained, guarantee_json, guarantee_text, measured_requirements, required,
+    skipped_junit, unmet_in_simulation, wrap,
 };
 
 use super::Exit;
@@ -19,6 +21,7 @@ use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::Interrupt;
 use super::next::{Next, ended, for_gate, for_remedy};
 use super::output::OutputArgs;
+use super::question::under_faults;
 use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
 use super::vocabulary::Retyped;
@@ -54,7 +57,7 @@ pub(super) struct QuestionArgs {
 /// What `explain` knows besides these options.
 pub(super) struct Circumstances<'a> {
     pub(super) options: &'a Options,
-    pub(super) nemesis: &'a [String],
+    pub(super) question: &'a Question,
     /// The probabilities of `--fail`.
     pub(super) fail: &'a [String],
     pub(super) reads: f64,
@@ -83,20 +86,45 @@ fn failure(deployment: &Deployment, given: &[String]) -> Result<Option<Vec<f64>>
 }
 
 impl QuestionArgs {
-    /// Fails if any of these options was given, because no database was named.
-    pub(super) fn refuse(&self) -> Result<()> {
-        if self.restart
+    /// Whether a verdict or a report is asked for.
+    pub(super) fn is_any(&self) -> bool {
+        self.needs_rule() || self.markdown.is_some() || self.junit.is_some()
+    }
+
+    fn needs_rule(&self) -> bool {
+        self.restart
             || !self.change.is_empty()
-            || self.markdown.is_some()
             || self.html.is_some()
-            || self.junit.is_some()
             || self.requirements.is_given()
-        {
+    }
+
+    /// Prints whether the runbook of a server with unknown quorums is safe.
+    pub(super) fn answer_without_rule(
+        &self,
+        workload: &RunSpec,
+        output: OutputArgs,
+    ) -> Result<Exit> {
+        if self.needs_rule() || self.markdown.is_some() {
             bail!(
-                "requirements, --restart, --change, --html, --junit and --markdown are about a database; expected its name, or --from"
+                "requirements, plans and pages need the quorums of this server; expected a table [server.quorums]"
             );
         }
-        Ok(())
+        let headline = gate::headline(&Conclusion::of_runbook(workload));
+        let promise = workload.promise();
+        let text =
+            wrap(&headline.to_string(), 0, 2) + "\n" + &guarantee_text(workload, &promise, &[]);
+        if let Some(path) = &self.junit {
+            path.write_view(|| {
+                Document::new(&headline, Caveats::NONE)
+                    .with_body(&text)
+                    .junit(("explain", &workload.name))
+            });
+        }
+        let mut json = guarantee_json(workload, &promise, &[], None);
+        json["runbook_is_safe"] = headline.as_expected.into();
+        json["headline"] = serde_json::json!(headline);
+        output.print(|| json, || text)?;
+        Ok(Exit::of_headline(&headline))
     }
 
     /// The first of these options that is about one cluster.
@@ -118,7 +146,7 @@ impl QuestionArgs {
     pub(super) fn as_gate(&self) -> Self {
         let mut gate = self.clone();
         if !self.restart && self.change.is_empty() {
-            gate.requirements.safety.failures.get_or_insert(1);
+            gate.requirements.safety.tolerance.failures.get_or_insert(1);
         }
         gate
     }
@@ -127,11 +155,12 @@ impl QuestionArgs {
     pub(super) fn lint(
         &self,
         database: &DatabaseArgs,
-        nemesis: &[String],
+        nemesis: Option<&[String]>,
         output: OutputArgs,
     ) -> Result<Exit> {
         let requirements = self.as_gate().requirements.of_theory();
-        let question = self.requirements.question(&Deployment::default(), nemesis)?;
+        let question =
+            self.requirements.question(&Deployment::default(), under_faults(nemesis)?)?;
         let shown = Shown {
             output,
             is_detailed: self.details,
@@ -168,7 +197,12 @@ impl QuestionArgs {
         let groups = review.groups.iter().enumerate().filter(|(_, group)| !group.is_only_needed);
         let (places, candidates): (Vec<usize>, Vec<Candidate>) = groups
             .filter_map(|(place, group)| Some((place, Candidate::of(&group.answer, Vec::new())?)))
+            // The gate is inconclusive for the others.
+            .filter(|(_, candidate)| candidate.untimed().is_none())
             .unzip();
+        if candidates.is_empty() {
+            return Ok(true);
+        }
         let all = self.requirements.all(circumstances.reads)?;
         let plan = self.requirements.plan(&candidates, circumstances.reads)?;
         let comparison = simulate(&plan, "simulating", Interrupt::listen()?, circumstances.output)?;
@@ -197,8 +231,9 @@ impl QuestionArgs {
                 .for_command("recommend")?;
             return Next::checked("This looks for the settings that come nearest", &open);
         }
-        // The answer to a change is its steps.
-        self.change.is_empty().then(|| for_gate(line, search))?
+        // The answer to a change is its steps, and that to a runbook is its remedy.
+        (self.change.is_empty() && !search.question.has_runbook())
+            .then(|| for_gate(line, search))?
     }
 
     /// Prints what holds for a deployment, and the answers to these questions.
@@ -215,13 +250,18 @@ impl QuestionArgs {
                 "--change judges the steps of a change; expected requirements with the new settings, without it"
             );
         }
-        let mut question = self.requirements.question(deployment, circumstances.nemesis)?;
+        let mut question =
+            self.requirements.question(deployment, circumstances.question.clone())?;
         question.failure = failure(deployment, circumstances.fail)?;
         let review = &deployment.review(&question).map_err(Error::msg)?;
         let theory = self.requirements.is_any().then(|| self.requirements.of_theory());
         let required = theory.as_ref().map(|_| self.required(circumstances.reads)).transpose()?;
-        let asked =
-            &Asked { requirements: theory.as_ref(), restart: self.restart, change: &self.change };
+        let asked = &Asked {
+            requirements: theory.as_ref(),
+            restart: self.restart,
+            change: &self.change,
+            needs_simulation: self.requirements.needs_simulation(),
+        };
         let mut answers = deployment.answers(review, &question, asked).map_err(Error::msg)?;
         if let Some(unmet) = answers.unmet.as_mut().filter(|_| self.requirements.needs_simulation())
             && !self.simulate(review, circumstances, unmet)?
@@ -231,6 +271,7 @@ impl QuestionArgs {
         }
         let conclusion = deployment.conclude(review, &answers, &question, asked);
         let explained = Explained {
+            has_runbook: question.has_runbook(),
             deployment,
             review,
             required,

@@ -39,6 +39,7 @@ mod output;
 mod pod_fault;
 mod progress;
 mod prove;
+mod question;
 mod quick;
 mod reach;
 mod reading;

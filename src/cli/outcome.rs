@@ -40,9 +40,9 @@ pub(super) struct OutcomeArgs {
     #[command(flatten)]
     pub(super) nights: NightsArgs,
     #[command(flatten)]
-    ci: CiArgs,
+    pub(super) ci: CiArgs,
     #[command(flatten)]
-    output: OutputArgs,
+    pub(super) output: OutputArgs,
 }
 
 /// A campaign whose runs have ended.

@@ -1,15 +1,19 @@
 //! `quorate prove`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use quorate_checker::Conclusion;
 use quorate_engine::campaigns::prove::{
     self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
 };
+use quorate_engine::explain::Options;
+use quorate_engine::guarantee::RequiredModel;
 use quorate_engine::model::promise::Condition;
-use quorate_engine::runs::judge::{Headline, in_words};
+use quorate_engine::model::uses::Method;
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::support::time::{Nanos, parse_duration};
 use quorate_engine::support::wording::plural;
 use quorate_engine::workloads::{Expectation, File, Overrides, RunSpec};
 use quorate_output::report::{configuration, counted, entry, wrap};
@@ -23,8 +27,10 @@ use super::next::{Next, ended};
 use super::number::number;
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
+use super::question::Test;
+use super::requirements::{ToleranceArgs, model};
 use super::script::{Saved, save, script_text};
-use super::target::ClusterArgs;
+use super::target::{ClusterArgs, faults};
 use super::vocabulary::Retyped;
 use super::workloads::load;
 
@@ -45,7 +51,7 @@ message may be delayed forever.";
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ProveArgs {
-    /// A database as for --like, or a workload, of which only the cluster and the expected outcome are used (default: majority quorums).
+    /// A database as for --like, or a workload, whose cluster is explored (default: majority quorums).
     #[arg(value_name = "DATABASE|WORKLOAD")]
     workload: Option<PathBuf>,
 
@@ -86,6 +92,17 @@ pub(super) struct ProveArgs {
     /// stale-read.
     #[arg(long, value_name = "OUTCOME")]
     expect: Option<String>,
+    /// The weakest acceptable guarantee, as in `quorate explain`.
+    #[arg(long, value_name = "MODEL", value_parser = model, conflicts_with = "expect")]
+    consistency: Option<RequiredModel>,
+    #[command(flatten)]
+    tolerance: ToleranceArgs,
+    /// Faults to assume, instead of the workload's. If one weakens the guarantee, a pass needs it within the bounds.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
+    nemesis: Option<Vec<String>>,
+    /// Time limit, such as 5m.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    time_limit: Option<Nanos>,
     /// File for the counterexample, with its picture next to it as .svg (default: named after the workload).
     #[arg(long, value_name = "FILE", value_parser = Kind::Workload.option())]
     save: Option<OutputFile>,
@@ -101,17 +118,20 @@ pub(super) struct ProveArgs {
 }
 
 impl ProveArgs {
-    fn question(&self) -> Result<ExplorationPlan> {
-        let mut file = match &self.workload {
-            None => File::standard(),
-            Some(path) => load(path)?,
-        };
-        let modelled =
-            self.database.simulate(self.like.as_deref(), self.cluster.counts(), &mut file)?;
+    /// The workload, and its whole cluster if that is a database.
+    fn resolve(&self, has_requirements: bool) -> Result<(RunSpec, Option<Options>)> {
+        let mut file = self.workload.as_deref().map_or_else(|| Ok(File::standard()), load)?;
+        let cluster =
+            self.database.simulate(self.like.as_deref(), &self.cluster.sizes(), &mut file)?;
         file.apply_overrides(Overrides {
-            expect: self.expect.clone(),
-            ..self.cluster.overrides(modelled.is_some())?
+            expect: self.expect.clone().or(has_requirements.then(|| "promise".to_owned())),
+            nemesis: self.nemesis.as_deref().map(faults).transpose()?.flatten(),
+            ..Overrides::default()
         });
+        Ok((file.to_simulated_spec()?, cluster))
+    }
+
+    fn question(&self, asked: &RunSpec) -> Result<ExplorationPlan> {
         let ops = u64::from(self.writers) + u64::from(self.readers);
         let ops = ops.saturating_mul(self.ops_per_client.into());
         if !(1..=ExplorationPlan::OPS_MAX as u64).contains(&ops) {
@@ -131,7 +151,7 @@ impl ProveArgs {
             states: self.states,
             memory: self.memory.saturating_mul(1 << 20).min(room),
         };
-        let workload = RunSpec { script: None, ..file.to_simulated_spec()? };
+        let workload = RunSpec { script: None, ..asked.clone() };
         workload.need_registers("quorate prove")?;
         if workload.expect == Expectation::DURABLE {
             bail!(
@@ -170,25 +190,31 @@ impl ProveArgs {
 
 /// Explores all interleavings within the bounds, and reports the result.
 pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
-    let question = args.question()?;
-    let interrupt = Interrupt::listen()?;
+    let required = args.tolerance.stated(args.consistency);
+    let (asked, cluster) = &args.resolve(required.is_some())?;
+    let question = args.question(asked)?;
+    let test = Test { workload: asked, cluster: cluster.as_ref(), required: required.as_ref() };
+    if let Some(exit) = test.report_obstacle("prove", &args.ci, args.output)? {
+        return Ok(exit);
+    }
+    let limit = Interrupt::listen()?.limit(args.time_limit.map(Duration::from_nanos));
     let mut progress = Progress::begin("exploring", None, args.output.hides_progress());
-    let proof = prove::prove(&question, interrupt.cancel(), &mut |now: prove::Progress| {
+    let proof = prove::prove(&question, limit.cancel(), &mut |now: prove::Progress| {
         let prove::Progress { states, open, depth } = now;
         progress
             .describe(|| format!("{states} states, {open} of them unexplored, {depth} moves deep"));
         true
     });
-    drop(progress);
+    drop((progress, limit));
     let saved = violation(&proof.end)
         .and_then(|found| after_verdict("writing", || save(&found.workload, args.save.as_ref())));
-    let headline = headline(&question, &proof);
+    let headline = prove::headline(asked, &question, &proof);
     let json = || as_json(args, &question, &headline, &proof, saved.as_ref());
-    let text = || as_text(args, &question, &headline, &proof, saved.as_ref());
+    let text = || as_text(args, asked, &question, &headline, &proof, saved.as_ref());
     args.output.print(json, || match saved {
         // The text ends with the command that runs the counterexample.
         Some(_) => text(),
-        None => ended(text(), &headline, |line| next(args, &question, &proof, &line)),
+        None => ended(text(), &headline, |line| next(args, asked, &question, &proof, &line)),
     })?;
     args.ci.write_result(("prove", &question.workload.name), &headline, text);
     Ok(Exit::of_headline(&headline))
@@ -197,6 +223,7 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
 /// The next command after an exploration without a counterexample.
 fn next(
     args: &ProveArgs,
+    asked: &RunSpec,
     question: &ExplorationPlan,
     proof: &ExplorationResult,
     line: &Retyped,
@@ -212,6 +239,8 @@ fn next(
         ),
         End::Exhausted(_)
             if proof.tests_writes
+                && !asked.has_store_events()
+                && asked.expect != Expectation::Promise
                 && guaranteed > Condition::WrittenValues
                 && question.promise_under_all_faults().condition == guaranteed =>
         {
@@ -233,74 +262,9 @@ fn violation(end: &End) -> Option<&Counterexample> {
     }
 }
 
-/// The headline. It is inconclusive if the bounds allow no test, or if theory guarantees nothing beyond them.
-fn headline(question: &ExplorationPlan, proof: &ExplorationResult) -> Headline {
-    let (expect, promise) = (question.workload.expect, question.promise());
-    let guaranteed = promise.condition.name();
-    let sought = || in_words(expect.name());
-    let concluded = |text: String| match proof.assessment().conclusion() {
-        Conclusion::Pass(pass) => Headline::passed(pass, text),
-        Conclusion::Inconclusive(gap) => Headline::inconclusive(gap),
-        Conclusion::Violation | Conclusion::Undecided(_) => {
-            Headline::inconclusive("it did not end")
-        }
-    };
-    match &proof.end {
-        End::Found(found) => violated(found, promise.condition, expect.is_found()),
-        End::OutOf(bound) => Headline::inconclusive(format!(
-            "the limit of --{bound} was reached, with no violation so far"
-        )),
-        End::Stopped => Headline::inconclusive("stopped, with no violation so far"),
-        End::Exhausted(None) if !proof.tests_writes => concluded(String::new()),
-        End::Exhausted(other) if expect.is_found() => {
-            let other = other.as_ref().map(|other| format!("; found a {} instead", other.anomaly));
-            let other = other.unwrap_or_default();
-            let text = format!("Expected, but not found in any interleaving: {}{other}", sought());
-            Headline::violated(text, false)
-        }
-        End::Exhausted(other) if promise.condition <= Condition::WrittenValues => {
-            Headline::inconclusive(match other {
-                Some(other) => {
-                    let anomaly = in_words(other.anomaly.name());
-                    format!("nothing is guaranteed, and a {anomaly} was found")
-                }
-                None => "no violation within these bounds, but nothing is guaranteed".to_owned(),
-            })
-        }
-        // The workload may have faults that the bounds leave out.
-        End::Exhausted(_) if question.promise_under_all_faults().condition < promise.condition => {
-            let with_them = question.promise_under_all_faults().condition.name();
-            Headline::inconclusive(format!(
-                "no violation without the faults of the workload, which reduce the guarantee to {with_them} \
-                 (see --crashes and --skews)"
-            ))
-        }
-        End::Exhausted(_) if expect == Expectation::Promise => {
-            concluded(format!("No interleaving violates {guaranteed}, as guaranteed"))
-        }
-        End::Exhausted(_) if promise.condition == Condition::Linearizable => {
-            concluded("Linearizable in every interleaving, as guaranteed".to_owned())
-        }
-        End::Exhausted(_) => Headline::inconclusive(format!(
-            "linearizable within these bounds, but only {guaranteed} is guaranteed"
-        )),
-    }
-}
-
-fn violated(found: &Counterexample, guaranteed: Condition, as_expected: bool) -> Headline {
-    let anomaly = in_words(found.anomaly.name());
-    let after = counted(found.moves as u64, "move");
-    let text = if guaranteed.forbids(found.anomaly) {
-        let guaranteed = guaranteed.name();
-        format!("BUG: {guaranteed} is guaranteed but was violated: {anomaly} after {after}")
-    } else {
-        format!("Not linearizable: {anomaly} after {after} (not guaranteed)")
-    };
-    Headline::violated(text, as_expected)
-}
-
 fn as_text(
     args: &ProveArgs,
+    asked: &RunSpec,
     question: &ExplorationPlan,
     headline: &Headline,
     proof: &ExplorationResult,
@@ -323,6 +287,13 @@ fn as_text(
     ];
     let checked = proof.histories.len();
     entry(&mut text, "explored", &format!("{}; {checked} histories checked", counts.join(", ")));
+    let mut left_out: Vec<String> =
+        asked.omissions(Method::Exploration).iter().map(ToString::to_string).collect();
+    left_out.extend(asked.runbook().map(|_| "the order of the steps of the runbook".to_owned()));
+    left_out.extend(asked.has_deletes().then(|| "deletes".to_owned()));
+    if !left_out.is_empty() {
+        entry(&mut text, "not tested", &left_out.join("; "));
+    }
     if workload.expect != Expectation::Linearizable {
         entry(&mut text, "expected", workload.expect.name());
     }

@@ -1,5 +1,7 @@
 //! `quorate recommend`.
 
+use std::time::Duration;
+
 use anyhow::{Error, Result, bail};
 use clap::Args;
 use quorate_engine::campaigns::compare::verdict::Compared;
@@ -7,8 +9,11 @@ use quorate_engine::campaigns::compare::{Comparison, ComparisonPlan, FaultScenar
 use quorate_engine::campaigns::recommend::{
     Candidate, Ranked, Recommendation, Requirements, candidates_of, rank,
 };
+use quorate_engine::cluster::Deployment;
+use quorate_engine::guarantee::{Question, RequiredModel};
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::topology::Domain;
+use quorate_engine::support::time::{Nanos, parse_duration};
 use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
 
 use super::Exit;
@@ -17,9 +22,12 @@ use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
 use super::next::{ended, for_requirements};
 use super::output::{CiArgs, OutputArgs};
+use super::question::{Given, Sizes};
 use super::requirements::{RequirementArgs, share, simulate};
 
 const EXAMPLES: &str = "Examples:
+  quorate recommend -n 5 --failures 2
+      the R and W that are linearizable, and survive two failed nodes
   quorate recommend cassandra --rf 3 --consistency weakly-regular
       the fastest settings with which no read misses an acknowledged write
   quorate recommend cassandra --rf dc1=3,dc2=3 --clients-in dc1 \\
@@ -41,8 +49,8 @@ const FINALISTS: usize = 8;
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", all_settings()))]
 pub(super) struct RecommendArgs {
-    /// A database, such as cassandra, mongodb, postgresql, kafka or redis; or a workload file with [server.quorums].
-    #[arg(value_name = "DATABASE", required_unless_present = "deployment")]
+    /// A database, such as cassandra, mongodb, postgresql, kafka or redis; or a deployment or a workload (default: plain quorums).
+    #[arg(value_name = "DATABASE|FILE", required_unless_present_any = ["deployment", "nodes", "rf"])]
     system: Option<String>,
     /// Number of nodes, in total or per region, such as us=6,eu=6 (default: one for each replica).
     #[arg(long, value_name = "N", value_delimiter = ',')]
@@ -52,7 +60,10 @@ pub(super) struct RecommendArgs {
     read_fraction: f64,
     /// Faults to assume for the guarantee, such as clock-skew, crash or wipe. Partitions are always assumed.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
-    nemesis: Vec<String>,
+    nemesis: Option<Vec<String>>,
+    /// Time limit, such as 5m.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    time_limit: Option<Nanos>,
     /// Also write an HTML page with the Pareto front and all measurements.
     #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]
     html: Option<OutputFile>,
@@ -76,6 +87,28 @@ struct Finalists {
 }
 
 impl RecommendArgs {
+    fn question(&self) -> Result<(Deployment, Question)> {
+        let sizes = &Sizes { nodes: self.nodes.clone(), ..Sizes::default() };
+        let given = Given {
+            name: self.system.as_deref(),
+            database: &self.database,
+            sizes,
+            nemesis: self.nemesis.as_deref(),
+        };
+        let subject = given.subject(true)?;
+        if subject.is_protocol() {
+            bail!(
+                "this workload has a protocol without a table of settings; expected a database or plain quorums, or the workload in `quorate compare`"
+            );
+        }
+        let deployment = subject.deployment()?;
+        let question = self.requirements.question(&deployment, subject.question)?;
+        if let Some(omission) = question.omissions().first() {
+            bail!("{omission}; expected other faults in --nemesis");
+        }
+        Ok((deployment, question))
+    }
+
     /// Simulates the most promising candidates, and then the next ones, until some meet all requirements or no other
     /// can.
     fn finalists(
@@ -123,11 +156,12 @@ impl RecommendArgs {
 
 pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
-    let deployment = args.database.deployment(args.system.as_deref(), args.nodes.clone())?;
+    let _limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
+    let (deployment, question) = args.question()?;
     let dataset = &deployment.only_dataset().map_err(Error::msg)?;
     let mut required = args.requirements.clone();
-    required.safety.consistency.get_or_insert(Condition::Linearizable);
-    required.safety.failures.get_or_insert(
+    required.safety.consistency.get_or_insert(RequiredModel::Condition(Condition::Linearizable));
+    required.safety.tolerance.failures.get_or_insert(
         dataset.replicas.as_ref().is_some_and(|replicas| replicas.total() > 2).into(),
     );
     let (theory, requirements) = (required.of_theory(), required.all(args.read_fraction)?);
@@ -136,7 +170,6 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         Some(_) => bail!("--lose-data-centre needs several; expected --rf dc1=3,dc2=3 or similar"),
         None => {}
     }
-    let question = required.question(&deployment, &args.nemesis)?;
     let mut all = candidates_of(&deployment, dataset, &theory, &question).map_err(Error::msg)?;
     let count = all.len();
     // Settings that miss more are no alternatives.
@@ -159,15 +192,21 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         .transpose()
         .map_err(Error::msg)?;
     let is_unmet = ranked.first().is_some_and(|best| !best.missed.is_empty());
-    let fixed =
-        args.database.of("").settings.into_iter().map(|(name, value)| format!("{name}={value}"));
+    let fixed = dataset.settings.iter().map(|(name, value)| format!("{name}={value}"));
     let fixed = fixed.reduce(|all, next| format!("{all}, {next}")).map(|all| {
         format!("The settings that you gave were kept: {all}. Leave one out to let it vary.")
     });
+    let mut notes = deployment.notes.clone();
+    if let Some(choice) = best.and_then(|config| config.choice().ok()) {
+        notes.extend(choice.store_in_words().map(|store| format!("This is for {store}.")));
+        notes.extend(choice.unusual_defaults(&dataset.settings).map(str::to_owned));
+    }
+    notes.extend(fixed.filter(|_| is_unmet));
     let background = Background {
+        model: theory.model(),
         assumptions: answer.map(|answer| answer.guarantee.assumptions).unwrap_or_default(),
-        notes: deployment.notes.iter().cloned().chain(fixed.filter(|_| is_unmet)).collect(),
-        nemesis: args.nemesis.clone(),
+        notes,
+        nemesis: args.nemesis.clone().unwrap_or_default(),
         loses_rack: theory.zones.contains(&Domain::Rack),
     };
     if let Some(path) = &args.html {

@@ -268,7 +268,12 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let against = args.against.iter().map(|path| discovered(load(path)?));
     let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
     let mut file = File::standard();
-    if args.database.simulate(args.like.as_deref(), Vec::new(), &mut file)?.is_some() {
+    if args
+        .database
+        .simulate(args.like.as_deref(), &super::question::Sizes::default(), &mut file)?
+        .is_some()
+        || args.database.is_any()
+    {
         against.push(file.to_spec()?);
         expect_as_found(&mut against, &read(&args.findings, &[])?.ready)?;
     }

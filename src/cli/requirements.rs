@@ -1,24 +1,26 @@
-//! The requirements that `recommend` and `compare` look for settings to meet, and that `explain` checks.
+//! Requirements as options.
 
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use quorate_checker::Consistency;
 use quorate_engine::campaigns::compare::{
     self, Backend, Comparison, ComparisonPlan, Demands, FaultScenario,
 };
 use quorate_engine::campaigns::recommend::{self, Candidate, Missed};
 use quorate_engine::cluster::Deployment;
 use quorate_engine::explain::{Question, Requirements};
+use quorate_engine::guarantee::RequiredModel;
 use quorate_engine::model::generator::Mix;
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::topology::Domain;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::wording::list;
 use quorate_engine::workloads::{File, Overrides, RunSpec};
 
 use super::compare::{resolve, with_limits};
-use super::find_named;
 use super::interrupt::Interrupt;
 use super::latencies::{apply, measured};
 use super::number::{number, number_in};
@@ -35,13 +37,9 @@ pub(super) const CONDITIONS: [(Condition, &str); 6] = [
     (Condition::WrittenValues, "none"),
 ];
 
-/// The requirements that mean the same for `compare`.
+/// The requirements on durability and availability, which every command takes.
 #[derive(Debug, Clone, Args)]
-pub(super) struct SafetyArgs {
-    /// The weakest acceptable guarantee: linearizable, regular, weakly-regular (no stale reads), sequential, eventual or
-    /// none (default of recommend and compare: linearizable).
-    #[arg(long, value_name = "MODEL", value_parser = condition)]
-    pub(super) consistency: Option<Condition>,
+pub(super) struct ToleranceArgs {
     /// Accept settings with which a failover, or the loss of one disk, can lose acknowledged writes.
     #[arg(long)]
     may_lose_writes: bool,
@@ -55,6 +53,17 @@ pub(super) struct SafetyArgs {
     /// Reads and writes must also go on while any one data centre or region is down.
     #[arg(long, alias = "lose-region")]
     lose_data_centre: bool,
+}
+
+/// The requirements that mean the same for `compare`.
+#[derive(Debug, Clone, Args)]
+pub(super) struct SafetyArgs {
+    /// The weakest acceptable guarantee: linearizable, regular, weakly-regular (no stale reads), sequential, eventual,
+    /// none, or another model of `quorate check` (default of recommend and compare: linearizable).
+    #[arg(long, value_name = "MODEL", value_parser = model)]
+    pub(super) consistency: Option<RequiredModel>,
+    #[command(flatten)]
+    pub(super) tolerance: ToleranceArgs,
     /// Maximum share of stale reads while there are no faults, such as 0.01.
     #[arg(long, value_name = "SHARE", value_parser = share)]
     max_stale: Option<f64>,
@@ -94,34 +103,61 @@ pub(super) fn share(text: &str) -> Result<f64, String> {
     share.ok_or_else(|| "expected a share from 0 to 1, such as 0.05 or 5%".to_owned())
 }
 
-fn condition(name: &str) -> Result<Condition, String> {
-    let name_of = |condition| {
-        CONDITIONS.iter().find(|(one, _)| *one == condition).map_or("", |(_, name)| *name)
-    };
-    find_named(&CONDITIONS.map(|(condition, _)| condition), name_of, name)
+/// Parses the name of a consistency model for registers.
+pub(super) fn model(name: &str) -> Result<RequiredModel, String> {
+    let mut all = CONDITIONS
+        .map(|(condition, name)| (RequiredModel::Condition(condition), name.to_owned()))
+        .to_vec();
+    all.push((RequiredModel::Condition(Condition::Eventual), "convergence".to_owned()));
+    for model in Consistency::ALL {
+        let name = model.name().replace(' ', "-").to_ascii_lowercase();
+        if all.iter().all(|(_, known)| *known != name) {
+            all.push((RequiredModel::Implied(model), name));
+        }
+    }
+    let typed = name.trim().replace([' ', '_'], "-");
+    let found = all.iter().find(|(_, known)| known.eq_ignore_ascii_case(&typed));
+    found.map(|(model, _)| *model).ok_or_else(|| {
+        format!("expected {}", list(&all.iter().map(|(_, name)| name.as_str()).collect::<Vec<_>>()))
+    })
+}
+
+impl ToleranceArgs {
+    pub(super) fn is_any(&self) -> bool {
+        self.failures.is_some() || self.lose_rack || self.lose_data_centre
+    }
+
+    fn with_model(&self, model: Option<RequiredModel>) -> Requirements {
+        let zones = [(Domain::Rack, self.lose_rack), (Domain::Region, self.lose_data_centre)];
+        let zones = zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain));
+        Requirements::new(None, !self.may_lose_writes, self.failures.unwrap_or(0), zones.collect())
+            .with_model(model)
+    }
+
+    /// `None` if nothing is required.
+    pub(super) fn stated(&self, model: Option<RequiredModel>) -> Option<Requirements> {
+        (self.is_any() || model.is_some()).then(|| self.with_model(model))
+    }
 }
 
 impl SafetyArgs {
+    pub(super) fn is_any(&self) -> bool {
+        self.consistency.is_some() || self.tolerance.is_any() || self.max_stale.is_some()
+    }
+
     /// The requirements that follow from the rule and the guarantee.
     pub(super) fn of_theory(&self) -> Requirements {
-        let zones = [(Domain::Rack, self.lose_rack), (Domain::Region, self.lose_data_centre)];
-        let zones = zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain));
-        Requirements::new(
-            self.consistency,
-            !self.may_lose_writes,
-            self.failures.unwrap_or(0),
-            zones.collect(),
-        )
+        self.tolerance.with_model(self.consistency)
     }
 
     /// These requirements, and the usual ones where the user has stated none.
     pub(super) fn demands(&self, usual: &Requirements) -> Demands {
-        let (condition, failures) =
-            (self.consistency.or(usual.condition), self.failures.unwrap_or(usual.failures));
+        let ToleranceArgs { may_lose_writes, failures, lose_rack, lose_data_centre } =
+            self.tolerance;
         let stated = [
             (Missed::Consistency, self.consistency.is_some()),
-            (Missed::Failures, self.failures.is_some() || self.lose_rack),
-            (Missed::DataCentre, self.lose_data_centre),
+            (Missed::Failures, failures.is_some() || lose_rack),
+            (Missed::DataCentre, lose_data_centre),
             (Missed::Staleness, self.max_stale.is_some()),
         ];
         let mut stated: Vec<Missed> = stated
@@ -129,9 +165,9 @@ impl SafetyArgs {
             .filter_map(|(missed, is_stated)| is_stated.then_some(missed))
             .collect();
         // As in the gate of `explain`, any requirement includes durability.
-        stated.extend((!stated.is_empty() && !self.may_lose_writes).then_some(Missed::Durability));
-        let mut theory = self.of_theory();
-        (theory.condition, theory.failures) = (condition, failures);
+        stated.extend((!stated.is_empty() && !may_lose_writes).then_some(Missed::Durability));
+        let mut theory = self.tolerance.with_model(self.consistency.or(usual.model()));
+        theory.failures = failures.unwrap_or(usual.failures);
         Demands { theory: Some(theory), staleness: self.max_stale, stated }
     }
 }
@@ -139,17 +175,13 @@ impl SafetyArgs {
 impl RequirementArgs {
     /// Whether anything is required.
     pub(super) fn is_any(&self) -> bool {
-        let zones = self.safety.lose_rack || self.safety.lose_data_centre;
-        self.safety.consistency.is_some()
-            || self.safety.failures.is_some()
-            || zones
-            || self.needs_simulation()
+        self.safety.is_any() || self.needs_simulation()
     }
 
     /// Whether any of these options was given, except those that only tune a simulation.
     pub(super) fn is_given(&self) -> bool {
         self.is_any()
-            || self.safety.may_lose_writes
+            || self.safety.tolerance.may_lose_writes
             || self.clients_in.is_some()
             || self.latencies.is_some()
     }
@@ -169,10 +201,13 @@ impl RequirementArgs {
             bail!("--percentile {}: expected 0 to 100, such as 99.9", self.percentile);
         }
         Ok(recommend::Requirements {
-            condition: self.safety.consistency.unwrap_or(Condition::NoGuarantee),
-            durability: !self.safety.may_lose_writes,
-            failures: self.safety.failures.unwrap_or(0),
-            data_centre: self.safety.lose_data_centre,
+            condition: self
+                .safety
+                .consistency
+                .map_or(Condition::NoGuarantee, RequiredModel::condition),
+            durability: !self.safety.tolerance.may_lose_writes,
+            failures: self.safety.tolerance.failures.unwrap_or(0),
+            data_centre: self.safety.tolerance.lose_data_centre,
             latency: self.max_latency,
             quantile: self.percentile / 100.0,
             staleness: self.safety.max_stale,
@@ -180,8 +215,12 @@ impl RequirementArgs {
         })
     }
 
-    /// The circumstances, with the hazards of these faults.
-    pub(super) fn question(&self, deployment: &Deployment, nemesis: &[String]) -> Result<Question> {
+    /// Adds where the clients are.
+    pub(super) fn question(
+        &self,
+        deployment: &Deployment,
+        mut question: Question,
+    ) -> Result<Question> {
         let regions = deployment.topology.zones(Domain::Region).names;
         match &self.clients_in {
             Some(zone) if regions.is_empty() && self.latencies.is_none() => {
@@ -194,12 +233,7 @@ impl RequirementArgs {
             }
             _ => {}
         }
-        let faults = nemesis.iter().filter(|fault| *fault != "none").cloned().collect();
-        let hazards =
-            resolve(File::default(), Overrides { nemesis: Some(faults), ..Overrides::default() })?
-                .hazards();
-        let mut question = Question::default();
-        (question.hazards, question.clients_in) = (hazards, self.clients_in.clone());
+        question.clients_in.clone_from(&self.clients_in);
         Ok(question)
     }
 
@@ -265,5 +299,5 @@ pub(super) fn simulate(
         progress.set(runs);
         true
     })?;
-    Ok(Comparison { is_interrupted: interrupt.pressed(), ..comparison })
+    Ok(Comparison { is_interrupted: interrupt.cancel().is_requested(), ..comparison })
 }

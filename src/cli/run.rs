@@ -26,11 +26,11 @@ use self::ended::Ended;
 use self::watch::Watch;
 use super::Exit;
 use super::budget::BudgetArgs;
-use super::database::Modelled;
 use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::{CiArgs, OutputArgs};
+use super::question::Test;
 use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, enter_namespace_of_user, reject_unsupported, world_of};
@@ -189,7 +189,7 @@ impl RunArgs {
 
 /// Runs a workload and checks its history.
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
-    let Resolved { workload, modelled, seed, .. } = args.resolve()?;
+    let Resolved { workload, cluster, required, seed, .. } = args.resolve()?;
     let of_server = workload.real().filter(|_| workload.own_server().is_some());
     super::database::refuse_lists(of_server.into_iter().flat_map(|real| &real.spec().settings))?;
     let seed = args.seed.or(seed).map_or_else(random_seed, Ok)?;
@@ -199,6 +199,10 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     }
     if args.target.dry_run {
         return plan(&workload);
+    }
+    let test = Test { workload: &workload, cluster: cluster.as_ref(), required: required.as_ref() };
+    if let Some(exit) = test.report_obstacle("run", &args.ci, args.output)? {
+        return Ok(exit);
     }
     prepare_machine(args, &workload, seed, world)?;
     let interrupt = Interrupt::listen()?;
@@ -215,7 +219,6 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         until_violation: args.keep.until_violation,
         record_only: args.keep.record_only,
         bounds: Some(args.bounds(&workload)),
-        database: modelled.as_ref().map(|Modelled(database)| database),
         // Only these runs take their length from the cluster, so the user cannot know it.
         notices: (workload.target.is_existing()
             || workload.is_real() && workload.lifecycle.runbook.is_some())
@@ -226,14 +229,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let outcome =
         Life { workload: &workload, dir: &dir, info: info.clone(), paths, options }.run(&mut watch);
     let was_interrupted = watch.end();
-    let ended = Ended {
-        args,
-        workload: &workload,
-        dir: &dir,
-        info: &info,
-        modelled: modelled.as_ref(),
-        was_interrupted,
-    };
+    let ended = Ended { args, workload: &workload, dir: &dir, info: &info, was_interrupted };
     match outcome? {
         Outcome::Checked(checked) => ended.print(&checked, trace),
         Outcome::Unchecked { run, headline } => ended.print_unchecked(&run, headline),

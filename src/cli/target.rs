@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use quorate_engine::databases::live::{Modes, commands_of};
+use quorate_engine::explain::Options;
+use quorate_engine::guarantee::{RequiredModel, Requirements};
 use quorate_engine::model::generator::Pace;
+use quorate_engine::model::promise::Condition;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::support::time::{Nanos, SECOND, exact_duration, parse_duration, show_duration};
 use quorate_engine::workloads::{Aspect, File, Overrides, RunSpec};
@@ -14,11 +17,12 @@ use quorate_engine::worlds::WorldKind;
 use quorate_output::report::entry;
 
 use super::connect::{TlsArgs, discover_for_test};
-use super::database::{DatabaseArgs, Modelled};
+use super::database::DatabaseArgs;
 use super::latencies::{apply, measured};
 use super::locate::ContainerArgs;
 use super::number::{number, rate};
-use super::requirements::share;
+use super::question::Sizes;
+use super::requirements::{ToleranceArgs, model, share};
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
@@ -66,9 +70,11 @@ pub(super) struct TargetArgs {
     #[arg(long, value_name = "NAME", requires = "maelstrom")]
     maelstrom_workload: Option<String>,
     /// Consistency model or isolation level that your own program or store must satisfy, such as serializable (default:
-    /// linearizable, or the one that Maelstrom checks). For any other cluster, only linearizable can be required.
+    /// linearizable, or the one that Maelstrom checks). For any other cluster, the weakest acceptable guarantee, as in `quorate explain`.
     #[arg(long = "consistency", alias = "condition", value_name = "MODEL")]
     condition: Option<String>,
+    #[command(flatten)]
+    tolerance: ToleranceArgs,
     /// Simulate a database: cassandra, riak, etcd, redis, kafka, …, or a file with [server.quorums]; an unknown name lists all.
     #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["protocol", "r", "w"])]
     like: Option<String>,
@@ -112,8 +118,9 @@ pub(super) struct TargetArgs {
 /// A workload with the options applied.
 pub(super) struct Resolved {
     pub(super) workload: RunSpec,
-    /// The database that its cluster models, if any.
-    pub(super) modelled: Option<Modelled>,
+    /// The whole cluster of a database, of which the run may only have the replicas of one key.
+    pub(super) cluster: Option<Options>,
+    pub(super) required: Option<Requirements>,
     /// The seed in its file, if any.
     pub(super) seed: Option<Seed>,
     /// What neither its file nor an option has set, if Quorate starts a real system.
@@ -126,7 +133,7 @@ pub(super) struct ClusterArgs {
     /// Number of nodes; for a database also per region, such as us=6,eu=6.
     #[arg(long, visible_alias = "nodes", value_name = "N", value_parser = nodes, allow_negative_numbers = true)]
     n: Vec<Nodes>,
-    /// Read quorum size (default: a majority).
+    /// Read quorum size, or a level such as quorum or all (default: a majority).
     #[arg(long, value_name = "R", value_parser = number::<i64>, allow_negative_numbers = true)]
     r: Option<i64>,
     /// Write quorum size (default: a majority).
@@ -152,28 +159,18 @@ fn nodes(text: &str) -> Result<Nodes, String> {
 }
 
 impl ClusterArgs {
-    /// The given options, to replace those of a workload. For a database, they describe its nodes instead.
-    pub(super) fn overrides(&self, is_database: bool) -> Result<Overrides> {
-        let (r, w, protocol) = (self.r, self.w, self.protocol.clone());
-        if is_database && (r.is_some() || w.is_some() || protocol.is_some()) {
-            bail!(
-                "--protocol, --r and --w do not apply to a database; expected --read and --write"
-            );
+    pub(super) fn sizes(&self) -> Sizes {
+        Sizes {
+            nodes: self.counts(),
+            replicas: None,
+            r: self.r,
+            w: self.w,
+            protocol: self.protocol.clone(),
         }
-        let n = match self.n[..] {
-            _ if is_database => None,
-            [] => None,
-            [Nodes::Count(count)] => Some(count),
-            _ => {
-                let text = self.counts().join(",");
-                bail!("--nodes {text}: expected a number, or --like SYSTEM as well")
-            }
-        };
-        Ok(Overrides { n, r, w, protocol, ..Overrides::default() })
     }
 
     /// The nodes of a database.
-    pub(super) fn counts(&self) -> Vec<String> {
+    fn counts(&self) -> Vec<String> {
         let counts = |nodes: &Nodes| match nodes {
             Nodes::Count(count) => vec![count.to_string()],
             Nodes::ByRegion(text) => text.split(',').map(|count| count.trim().to_owned()).collect(),
@@ -229,18 +226,24 @@ impl TargetArgs {
         self.maelstrom.is_some() || self.client.is_some() || file.has_own_store()
     }
 
-    /// The expectation that `--consistency` stands for, if the cluster's guarantee follows from its settings.
-    fn required(&self, is_own_store: bool) -> Result<Option<String>> {
-        match self.condition.as_deref().filter(|_| !is_own_store) {
-            Some(model) if !model.eq_ignore_ascii_case("linearizable") => bail!(
-                "--consistency {model}: the settings of this cluster decide what it guarantees; expected --expect promise to test \
-                 that guarantee, or `quorate explain --consistency {model}` to ask whether it is enough"
-            ),
-            Some(_) if self.expect.is_some() => {
-                bail!("--consistency and --expect both say what must hold; expected one of the two")
-            }
-            model => Ok(model.map(str::to_ascii_lowercase)),
+    /// What is required of a cluster whose guarantee follows from its settings, and the expectation that this stands for.
+    fn required(&self, is_own_store: bool) -> Result<(Option<Requirements>, Option<String>)> {
+        let parse = |name: &String| {
+            model(name).map_err(|problem| anyhow!("--consistency {name}: {problem}"))
+        };
+        let model = self.condition.as_ref().filter(|_| !is_own_store).map(parse).transpose()?;
+        if model.is_some() && self.expect.is_some() {
+            bail!("--consistency and --expect both say what must hold; expected one of the two");
         }
+        // Alone, this asks the run for a counterexample, and scripts rely on that run.
+        if model == Some(RequiredModel::Condition(Condition::Linearizable))
+            && !self.tolerance.is_any()
+        {
+            return Ok((None, Some("linearizable".to_owned())));
+        }
+        let required = self.tolerance.stated(model);
+        let expect = required.as_ref().map(|_| "promise".to_owned());
+        Ok((required, expect))
     }
 
     /// Applies the shares of reads and deletes.
@@ -302,16 +305,18 @@ impl TargetArgs {
             || file.has_system();
         // With files, the options change the cluster that these describe, and only that goes into the workload.
         let starts_deployment = has_system && self.like.is_none() && !self.database.from.is_empty();
-        let modelled = match self.like.as_deref() {
-            None if starts_deployment => None,
-            None if has_system => self.database.set_up(&mut file).map(|()| None)?,
-            None if self.maelstrom.is_some() => self.database.refuse().map(|()| None)?,
-            like => self.database.simulate(like, self.cluster.counts(), &mut file)?,
+        let sizes = self.cluster.sizes();
+        let is_simulated = self.like.is_some() || !has_system && self.maelstrom.is_none();
+        let mut cluster = match self.like.as_deref() {
+            like if is_simulated => self.database.simulate(like, &sizes, &mut file)?,
+            _ if starts_deployment => None,
+            _ if has_system => self.database.set_up(&mut file).map(|()| None)?,
+            _ => self.database.refuse().map(|()| None)?,
         };
-        let is_deployment = modelled.is_some() || starts_deployment;
-        let modelled = modelled.or_else(|| file.database().cloned().map(Modelled));
+        let is_deployment = is_simulated || starts_deployment;
         let of_system = |mode: &Option<String>| mode.clone().filter(|_| !is_deployment);
         let is_own = self.is_own_store(&file);
+        let (required, expect) = self.required(is_own)?;
         file.apply_overrides(more);
         file.apply_overrides(Overrides {
             start_timeout: self.start_timeout,
@@ -327,13 +332,13 @@ impl TargetArgs {
             keys: self.keys,
             rate: self.rate,
             nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults(path)), faults)?,
-            expect: self.expect.clone().or(self.required(is_own)?).or(self.usual_expectation(path)),
-            ..self.cluster.overrides(is_deployment)?
+            expect: self.expect.clone().or(expect).or(self.usual_expectation(path)),
+            ..if is_deployment { Overrides::default() } else { sizes.overrides()? }
         });
         self.set_mix(&mut file)?;
         self.set_up_system(&mut file, has_system)?;
         if starts_deployment {
-            self.database.start(self.cluster.counts(), &mut file)?;
+            cluster = Some(self.database.start(sizes.nodes, &mut file)?);
         }
         if self.latencies.is_some() && has_system {
             file.set_of_system("delay_links", "--latencies", Some(true));
@@ -354,21 +359,22 @@ impl TargetArgs {
         let Some(existing) = workload.existing().filter(|_| !self.dry_run) else {
             let mut open = workload.real().map(|real| file.open_aspects(real)).unwrap_or_default();
             open.retain(|aspect| *aspect != Aspect::Faults || self.nemesis.is_none());
-            return Ok(Resolved { workload, modelled, seed: file.seed(), open });
+            return Ok(Resolved { workload, cluster, required, seed: file.seed(), open });
         };
         reject_unsupported(&workload, world_of(world, &workload)?)?;
         file.use_discovered(discover_for_test(existing, !workload.nemesis.is_empty())?);
-        Ok(Resolved {
-            workload: file.to_spec()?,
-            modelled,
-            seed: file.seed(),
-            open: BTreeSet::new(),
-        })
+        let workload = file.to_spec()?;
+        let cluster = workload
+            .existing()
+            .filter(|_| required.is_some())
+            .map(|existing| self.database.discovered(existing))
+            .transpose()?;
+        Ok(Resolved { workload, cluster, required, seed: file.seed(), open: BTreeSet::new() })
     }
 }
 
 /// The faults of `--nemesis`; none for `none`.
-fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
+pub(super) fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
     match named {
         [none] if none == "none" => Ok(Some(Vec::new())),
         _ if named.iter().any(|fault| fault == "none") => {

@@ -21,13 +21,13 @@ use quorate_engine::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec
 use quorate_engine::worlds::Target;
 use quorate_output::report::{counted, detection_power};
 
-use super::database::Modelled;
 use super::interrupt::Interrupt;
 use super::next::{Next, Tested};
 use super::nights::{Nights, is_disk_full, lock_store};
 use super::number::number_in;
 use super::outcome::{Outcome, OutcomeArgs, Unsaved};
 use super::progress::Progress;
+use super::question::Test;
 use super::regress::Suite;
 use super::target::{self, Resolved, TargetArgs};
 use super::vocabulary::Retyped;
@@ -118,10 +118,10 @@ impl TortureArgs {
             .then(|| self.with_options(self.workloads.first().map(PathBuf::as_path)).ok())?
     }
 
-    /// A workload with the options applied. Without a file, a database is only expected to keep its guarantee, and
+    /// A workload for a campaign. Without a file, a database is only expected to keep its guarantee, and
     /// whatever no option has set varies. So does whatever the file of a server of the user leaves open.
-    fn resolve(&self, path: Option<&Path>) -> Result<(RunSpec, Caveats)> {
-        let Resolved { mut workload, mut open, modelled, .. } = self.with_options(path)?;
+    fn varied(&self, path: Option<&Path>, resolved: Resolved) -> (RunSpec, Caveats) {
+        let Resolved { mut workload, mut open, .. } = resolved;
         open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
         if path.is_none() && matches!(&workload.target, Target::Installed(_)) {
             workload.vary(open.clone());
@@ -132,23 +132,16 @@ impl TortureArgs {
         if workload.own_server().is_some() && workload.varied.is_empty() {
             workload.vary(open);
         }
-        let caveats = workload.caveats(modelled.as_ref().map(|Modelled(database)| database));
+        let caveats = workload.caveats();
         if !self.target.is_model() && workload.like.is_none() || workload.runbook().is_some() {
-            return Ok((workload, caveats));
+            return (workload, caveats);
         }
         let stem = path.and_then(Path::file_stem).unwrap_or_default().to_string_lossy();
-        Ok((RunSpec { name: slug(&format!("{stem} {}", workload.name)), ..workload }, caveats))
+        (RunSpec { name: slug(&format!("{stem} {}", workload.name)), ..workload }, caveats)
     }
 
     /// The plan, and the caveats of each of its workloads.
-    fn plan(&self) -> Result<(Plan, Vec<Caveats>)> {
-        let mut workloads = Vec::new();
-        for path in &self.workloads {
-            workloads.push(self.resolve(Some(path))?);
-        }
-        if workloads.is_empty() {
-            workloads.push(self.resolve(None)?);
-        }
+    fn plan(&self, workloads: Vec<(RunSpec, Caveats)>) -> Result<(Plan, Vec<Caveats>)> {
         let (workloads, caveats): (Vec<_>, Vec<_>) = workloads.into_iter().unzip();
         // Files and findings are named after them.
         let mut names: Vec<(String, &str)> = workloads
@@ -277,7 +270,24 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
 
 fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     ensure_new_seeds(args, nights)?;
-    let (mut plan, caveats) = args.plan()?;
+    let mut workloads = Vec::new();
+    let paths = args.workloads.iter().map(|path| Some(path.as_path()));
+    for path in paths.chain(args.workloads.is_empty().then_some(None)) {
+        let resolved = args.with_options(path)?;
+        let test = Test {
+            workload: &resolved.workload,
+            cluster: resolved.cluster.as_ref(),
+            required: resolved.required.as_ref(),
+        };
+        if !args.target.dry_run
+            && let Some(exit) =
+                test.report_obstacle("torture", &args.outcome.ci, args.outcome.output)?
+        {
+            return Ok(exit);
+        }
+        workloads.push(args.varied(path, resolved));
+    }
+    let (mut plan, caveats) = args.plan(workloads)?;
     if args.target.dry_run {
         return dry_run(args, plan);
     }

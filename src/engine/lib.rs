@@ -14,6 +14,7 @@ pub mod cluster;
 pub mod compat;
 pub mod databases;
 pub mod explain;
+pub mod guarantee;
 pub mod model;
 pub mod runs;
 pub mod support;

@@ -8,7 +8,6 @@ mod session;
 mod simulated;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 pub(super) use calibration::Calibration;
@@ -91,7 +90,7 @@ const ROUNDS: [u32; 2] = [20, 5];
 #[command(after_help = EXAMPLES, mut_arg("rf", |single| single.long("replication-factor").hide(true)))]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub(super) struct CompareArgs {
-    /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply, but not its faults.
+    /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply. Its faults only count for requirements.
     /// Several workloads of real stores are measured side by side.
     #[arg(value_name = "DATABASE|WORKLOAD")]
     workload: Vec<PathBuf>,
@@ -244,36 +243,29 @@ fn condition(name: &str) -> Result<Scenario, String> {
 }
 
 impl CompareArgs {
-    /// What `explain` says about the settings of a row's database.
+    /// Adds what `explain` says about the settings of a real cluster, if it has a rule for them.
     fn explained(&self, deployment: &Deployment, row: Row) -> Row {
-        let answer = || {
-            let dataset = deployment.only_dataset()?;
-            let mut question = Question::default();
-            question.clients_in.clone_from(&self.load.clients_in);
-            deployment.answer(&dataset, &deployment.config(&dataset)?.choice()?, &question)
-        };
-        Row { answer: answer().ok().map(Arc::new), ..row }
+        let mut question = Question::default();
+        question.clients_in.clone_from(&self.load.clients_in);
+        row.clone().explained(deployment, &question).unwrap_or(row)
     }
 
     fn plan(&self, scratch: &Path) -> Result<Benchmark> {
         let files = self.files()?;
         let file = files.first().cloned().unwrap_or_default();
-        if let Some(config) =
-            file.database().filter(|_| !self.database.is_named(self.like.as_deref()))
+        let is_real = self.containers.location.option().is_some()
+            || self.system.is_some()
+            || self.connect.is_some()
+            || file.has_system();
+        if let Some(named) =
+            self.with_database_of(&file).filter(|_| !is_real || file.database().is_some())
         {
-            let mut database = self.database.after(config);
-            database.rf.take_if(|_| self.factors.is_some() || !self.n.is_empty());
-            return Self { like: Some(config.system.clone()), database, ..self.clone() }
-                .plan(scratch);
+            return named.plan(scratch);
         }
         let measured = self.latencies.as_deref().map(measured).transpose()?;
         let model = self.node_model.as_deref().map(calibration::read).transpose()?;
         let nodes = model.as_ref().map(|(_, nodes)| *nodes);
         let processes = Backend::Processes { program: this_program(), scratch: scratch.to_owned() };
-        let is_real = self.containers.location.option().is_some()
-            || self.system.is_some()
-            || self.connect.is_some()
-            || file.has_system();
         let mut plan = if is_real {
             let [rows, probes] = if files.len() > 1 {
                 [self.rows_of_files(&files, measured.as_ref())?, Vec::new()]
@@ -305,6 +297,9 @@ impl CompareArgs {
         }
         let is_long = plan.is_real() || plan.rates.are_several();
         plan.scenarios = self.scenarios(&plan, is_long)?;
+        for row in &mut plan.rows {
+            row.note_omissions(&plan.scenarios);
+        }
         (plan.rounds, plan.seed) = (self.rounds.unwrap_or(ROUNDS[usize::from(is_long)]), self.seed);
         plan.counts_losses = self.counts_losses(&plan)?;
         let predicts = plan.scenarios.contains(&Scenario::Healthy)

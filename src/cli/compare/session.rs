@@ -154,7 +154,9 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
 fn next(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
     let (checked, plan) = (compared.checked(), compared.plan);
     match checked.exit_code() {
-        0 => for_requirements(&line.without(&["nemesis"]), &plan.requirements()),
+        0 | 2 if checked.as_expected || compared.headline().met().is_some() => {
+            for_requirements(&line.without(&["nemesis"]), &plan.requirements())
+        }
         // The text ends with the evidence, or with the figures that have regressed.
         1 => None,
         _ if compared.results.is_interrupted => {

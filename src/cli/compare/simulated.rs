@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 use quorate_engine::campaigns::compare::{NodeModel, Row};
 use quorate_engine::campaigns::ranking::Safety;
 use quorate_engine::cluster::Deployment;
 use quorate_engine::compat::release::{Release, before_0_2};
-use quorate_engine::databases::settings::{DatabaseSettings, System};
+use quorate_engine::databases::settings::System;
+use quorate_engine::explain::Question;
 use quorate_engine::model::latency::LatencyMatrix;
-use quorate_engine::model::promise::Hazards;
 use quorate_engine::model::protocol::{Protocol, Setting};
 use quorate_engine::model::quorum::Zone;
 use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
@@ -17,9 +17,10 @@ use quorate_engine::workloads::{File, Overrides, RunSpec};
 use quorate_engine::worlds::WorldKind;
 
 use super::{CompareArgs, World};
-use crate::cli::database::{DatabaseArgs, Modelled, Vocabulary};
+use crate::cli::database::Vocabulary;
 use crate::cli::latencies::apply;
 use crate::cli::number::number;
+use crate::cli::question::{deployment_of, model};
 use crate::cli::worlds::reject_unsupported;
 
 /// Default client timeout.
@@ -32,12 +33,9 @@ const TIME_LIMIT: Nanos = 24 * 3600 * SECOND;
 /// The operations of a run with the method of releases before 0.2.0, whatever the workload says.
 const PACED_OPS: i64 = 1000;
 
-/// The settings that are simulated, and the whole cluster that has them.
-type Described = (Modelled, Deployment);
-
 /// The simulated clusters of a database.
 struct Databases {
-    rows: Vec<(RunSpec, Described)>,
+    rows: Vec<(RunSpec, Deployment)>,
     /// What these leave out.
     notes: Vec<String>,
 }
@@ -79,7 +77,56 @@ pub(super) fn place(
         .unwrap_or_else(|| workload.config.data_centres.clone()))
 }
 
+impl Sizes {
+    /// The same sizes as a list of levels.
+    fn levels(&self) -> String {
+        match self {
+            Self::All => "every".to_owned(),
+            Self::These(sizes) => sizes.iter().map(i64::to_string).collect::<Vec<_>>().join(","),
+        }
+    }
+}
+
 impl CompareArgs {
+    /// These options with the name of the database that they imply: that of the workload, or plain quorums with settings.
+    pub(super) fn with_database_of(&self, file: &File) -> Option<Self> {
+        if self.database.is_named(self.like.as_deref()) {
+            return None;
+        }
+        let mut named = self.clone();
+        let config = if let Some(config) = file.database() {
+            config.clone()
+        } else {
+            let has_settings = self.database.given().is_some() || self.factors.is_some();
+            let mut file = file.clone();
+            file.apply_overrides(Overrides {
+                protocol: named.protocol.pop(),
+                ..Overrides::default()
+            });
+            let config = self
+                .database
+                .plain_quorums(&file)
+                .filter(|_| has_settings && named.protocol.is_empty())?;
+            named.database = self
+                .database
+                .with_levels([named.r.take(), named.w.take()].map(|sizes| Some(sizes?.levels())));
+            config
+        };
+        named.database = named.database.after(&config);
+        named.database.rf.take_if(|_| self.factors.is_some() || !self.n.is_empty());
+        named.like = Some(config.system);
+        Some(named)
+    }
+
+    /// The conditions replace the faults of a workload, but requirements must hold under those, too.
+    fn question(&self, base: &File) -> Result<Question> {
+        let has_faults = base.has_faults() && self.safety.is_any();
+        let mut question =
+            if has_faults { Question::of(&base.to_simulated_spec()?) } else { Question::default() };
+        question.clients_in.clone_from(&self.load.clients_in);
+        Ok(question)
+    }
+
     /// The rows of the protocols that were asked for, followed by those of the database.
     pub(super) fn simulated_rows(
         &self,
@@ -107,13 +154,22 @@ impl CompareArgs {
             }
             all.extend(databases.rows.into_iter().map(|(workload, model)| (workload, Some(model))));
         } else {
+            let mut base = base.clone();
+            if let [protocol] = &self.protocol[..] {
+                base.apply_overrides(Overrides {
+                    protocol: Some(protocol.clone()),
+                    ..Overrides::default()
+                });
+            }
+            for database in self.database.with_factors(self.factors.as_ref()) {
+                // A setting of one protocol would be dropped for another.
+                if self.protocol.len() > 1 { database } else { database.set_fields(&mut base)? }
+                    .refuse()?;
+            }
             all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
-            self.database
-                .with_factors(self.factors.as_ref())
-                .iter()
-                .try_for_each(DatabaseArgs::refuse)?;
         }
-        let row = |(mut workload, modelled): (RunSpec, Option<Described>)| {
+        let question = self.question(&base)?;
+        let row = |(mut workload, deployment): (RunSpec, Option<Deployment>)| {
             if nodes.is_some() {
                 NodeModel::prepare(&mut workload);
             }
@@ -122,14 +178,11 @@ impl CompareArgs {
             if self.world == World::Processes {
                 reject_unsupported(&workload, WorldKind::Processes)?;
             }
-            let choice = modelled.as_ref().and_then(|(Modelled(config), _)| config.choice().ok());
-            let size = choice.as_ref().map(DatabaseSettings::size);
-            let untimed = choice.as_ref().and_then(DatabaseSettings::untimed);
-            let assumptions =
-                choice.map(|choice| choice.assumptions(Hazards::default())).unwrap_or_default();
-            let row = Row { size, assumptions, untimed, ..Row::new(workload, zones) };
-            let row =
-                modelled.iter().fold(row, |row, (_, deployment)| self.explained(deployment, row));
+            let size = workload.database.as_ref().map(|database| database.choice().size());
+            let deployment = deployment.map_or_else(|| deployment_of(&workload), Ok)?;
+            let row = Row { size, ..Row::new(workload, zones) }
+                .explained(&deployment, &question)
+                .map_err(Error::msg)?;
             if self.is_paced() { Ok(row) } else { self.load.finish(&base, row) }
         };
         all.into_iter().map(row).collect()
@@ -147,7 +200,7 @@ impl CompareArgs {
         let is_free =
             self.baseline.is_none() && self.save.is_none() && Release::asked() >= Release::Fifth;
         let is_needed = self.safety.of_theory().durability
-            && rows.iter().all(|row| row.answer.is_some() && !is_durable(row));
+            && rows.iter().all(|row| row.workload.database.is_some() && !is_durable(row));
         let Some(database) = self.database.with_two_in_sync().filter(|_| is_free && is_needed)
         else {
             return Vec::new();
@@ -188,11 +241,15 @@ impl CompareArgs {
     fn databases(&self, base: &File, sizes: &[i64]) -> Result<Databases> {
         let like = self.like.as_deref();
         let counts: Vec<Vec<String>> = if sizes.is_empty() {
-            vec![Vec::new()]
+            vec![if self.factors.is_none() {
+                base.clone().node_counts().clone()
+            } else {
+                Vec::new()
+            }]
         } else {
             sizes.iter().map(|n| vec![n.to_string()]).collect()
         };
-        let (mut all, mut notes): (Vec<(RunSpec, Described)>, Vec<String>) = Default::default();
+        let (mut all, mut notes): (Vec<(RunSpec, Deployment)>, Vec<String>) = Default::default();
         for database in self.database.with_factors(self.factors.as_ref()) {
             for counts in &counts {
                 let deployment = database.without_settings().deployment(like, counts.clone());
@@ -206,15 +263,16 @@ impl CompareArgs {
                 let vocabulary = Vocabulary::Simulated(name.and_then(System::named), n);
                 let models = database.each_combination(vocabulary, |settings| {
                     let mut file = base.clone();
-                    let (modelled, new) = settings.model(like, counts.clone(), &mut file)?;
-                    let name = like.unwrap_or(&modelled.0.system).to_ascii_lowercase();
+                    let (deployment, new) =
+                        model(&settings.options(like, counts.clone())?, &mut file)?;
+                    let name = like.unwrap_or(&deployment.system).to_ascii_lowercase();
                     let workload = RunSpec { name, ..resolve(file, self.overrides())? };
                     for note in new {
                         if !notes.contains(&note) {
                             notes.push(note);
                         }
                     }
-                    Ok((workload, (modelled, settings.deployment(like, counts.clone())?)))
+                    Ok((workload, deployment))
                 })?;
                 for model in models {
                     if all.iter().all(|(other, _)| *other != model.0) {

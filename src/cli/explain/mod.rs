@@ -14,15 +14,14 @@ use quorate_engine::explain::{Options, Question};
 use quorate_engine::model::promise::weaknesses;
 use quorate_engine::model::protocol::{Configuration, Protocol};
 use quorate_engine::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
-use quorate_engine::workloads::{File, RunSpec};
+use quorate_engine::workloads::{File, Overrides, RunSpec};
 use quorate_output::report::{
-    drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
-    quorum_headline, survival,
+    drawing, entry, explained, explained_by_data_centre, explained_json, guarantee_json,
+    guarantee_text, quorum_headline, survival,
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use self::quorums::{FigureArgs, SearchArgs, StrategyArgs, SystemArgs, named, zones};
-use self::subject::Configured;
 use super::Exit;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
@@ -55,6 +54,8 @@ const EXAMPLES: &str = "Examples:
       a page for a design review
   quorate explain cassandra --rf 3 --change rf=5
       whether a change is safe, and the steps that make it so
+  quorate explain -n 5 -r 3 -w 3 --consistency linearizable --failures 2
+      a gate for plain quorums; --set versions=timestamps changes the store
   quorate explain new-old-inversion
       what the cluster of a workload guarantees, and figures of its quorums
   quorate explain --n 5 --r 2 --w 4
@@ -93,11 +94,14 @@ pub(super) struct ExplainArgs {
     tls: TlsArgs,
     #[command(flatten)]
     database: DatabaseArgs,
-    /// Faults to assume, instead of the workload's. Only clock-skew, crash (a power failure) and wipe affect the
+    /// Faults to assume, instead of the workload's. Clock-skew, crash (a power failure), wipe and events such as replace affect the
     /// guarantee: partitions, and processes that die without losing data, are always assumed. So are delayed and lost
     /// messages.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
+    /// Replication protocol: abd, lww, caspaxos, raft, … (all are listed in workloads/README.md).
+    #[arg(long)]
+    protocol: Option<String>,
     #[command(flatten)]
     system: SystemArgs,
     #[command(flatten)]
@@ -120,14 +124,10 @@ impl ExplainArgs {
     /// The database and the circumstances that the options describe; `None` if that needs a cluster to answer.
     pub(super) fn described(&self) -> Option<(Options, Question)> {
         let is_offline = self.connect.is_none() && self.location.option().is_none();
-        let Configured::Database(options) = is_offline.then(|| self.configured())?.ok()? else {
-            return None;
-        };
-        let question = self
-            .questions
-            .requirements
-            .question(&options.deployment().ok()?, self.nemesis.as_deref().unwrap_or_default());
-        Some((*options, question.ok()?))
+        let subject = is_offline.then(|| self.subject(true))?.ok()?;
+        let question =
+            self.questions.requirements.question(&subject.deployment().ok()?, subject.question);
+        Some((subject.options?, question.ok()?))
     }
 
     /// The first given option that requires quorums.
@@ -161,68 +161,83 @@ fn quorums_of(config: &Configuration) -> Result<Option<ReadWriteSystem>> {
 /// Explains a database, a workload, a quorum system, or the best quorum system found.
 pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
     if args.is_about_all_clusters()? {
-        return args.questions.lint(
-            &args.database,
-            args.nemesis.as_deref().unwrap_or_default(),
-            args.output,
-        );
+        return args.questions.lint(&args.database, args.nemesis.as_deref(), args.output);
     }
-    let (text, json) = match args.configured()? {
-        Configured::Database(options) => {
-            let deployment = options.deployment().map_err(|problem| anyhow!(problem))?;
-            let circumstances = Circumstances {
-                options: &options,
-                nemesis: args.nemesis.as_deref().unwrap_or_default(),
-                fail: &args.figures.fail,
-                reads: args.strategy.reads()?.mean(),
-                svg: args.svg.as_ref().filter(|_| !before_0_2()),
-                output: args.output,
-                model: &|config| of_model(args, &deployment, config),
-            };
-            if args.database.folder()?.is_some() {
-                return args.questions.as_gate().answer(&deployment, &circumstances);
-            }
-            return args.questions.answer(&deployment, &circumstances);
+    args.refuse_contradictions()?;
+    if args.is_about_figures() {
+        return show_quorums(args);
+    }
+    let subject = args.subject(args.questions.is_any())?;
+    if let Some(workload) = &subject.workload {
+        let has_verdict = args.questions.is_any() || subject.question.has_runbook();
+        if subject.is_protocol()
+            && !has_verdict
+            && !args.database.set_fields(&mut File::default())?.is_any()
+        {
+            return show_protocol(args, workload);
         }
-        Configured::Workload(workload) if workload.runbook().is_some() => {
-            args.questions.refuse().map_err(|_| anyhow::anyhow!("a runbook is checked against the guarantee of its settings, and the exit code has the answer; expected no requirements, plans or report files"))?;
-            let (promise, is_safe) = (workload.promise(), workload.is_runbook_safe());
-            let headline = if is_safe {
-                "✓ The runbook keeps the guarantee of its settings"
-            } else {
-                "✗ The runbook breaks the guarantee of its settings"
-            };
-            let mut json = guarantee_json(&workload, &promise, &[], None);
-            json["runbook_is_safe"] = is_safe.into();
-            args.output.print(
-                || json,
-                || format!("{headline}\n\n{}", guarantee_text(&workload, &promise, &[])),
-            )?;
-            return Ok(if is_safe { Exit::AsExpected } else { Exit::NotAsExpected });
+        if subject.options.is_none() {
+            return args.questions.answer_without_rule(workload, args.output);
         }
-        Configured::Workload(workload) => {
-            args.questions.refuse()?;
-            let promise = workload.promise();
-            let (figures, json) = of_workload(args, &workload)?;
-            (
-                guarantee_text(&workload, &promise, &[])
-                    + "\n"
-                    + &figures.unwrap_or_else(|| survival(&workload)),
-                json,
-            )
-        }
-        Configured::Quorums => {
-            args.questions.refuse()?;
-            let given = args.search.search.is_empty().then(|| args.system.resolve()).transpose()?;
-            analyse(args, given, None, |explanation| {
-                (
-                    quorum_headline(explanation) + &explained(explanation),
-                    explained_json(explanation),
-                )
-            })?
-        }
+    }
+    let deployment = subject.deployment()?;
+    let circumstances = Circumstances {
+        options: &subject.options.unwrap_or_default(),
+        question: &subject.question,
+        fail: &args.figures.fail,
+        reads: args.strategy.reads()?.mean(),
+        svg: args.svg.as_ref().filter(|_| !before_0_2()),
+        output: args.output,
+        model: &|config| of_model(args, &deployment, subject.workload.as_ref(), config),
     };
+    let questions =
+        if args.database.folder()?.is_some() { &args.questions.as_gate() } else { &args.questions };
+    questions.answer(&deployment, &circumstances)
+}
+
+/// The figures of a quorum system. Plain N, R and W also get the guarantee that every other command gives them.
+fn show_quorums(args: &ExplainArgs) -> Result<Exit> {
+    let given = args.search.search.is_empty().then(|| args.system.resolve()).transpose()?;
+    // A quorum system may have more nodes than any cluster.
+    let plain = given
+        .as_ref()
+        .and_then(|_| args.subject(true).ok()?.workload)
+        .filter(|workload| workload.database.is_some());
+    let (text, json) = analyse(args, given, None, |explanation| {
+        let mut json = explained_json(explanation);
+        let mut text = quorum_headline(explanation);
+        if let Some(workload) = &plain {
+            let promise = workload.promise();
+            let store = workload
+                .database
+                .as_ref()
+                .and_then(|database| database.choice().store_in_words())
+                .unwrap_or_default();
+            entry(
+                &mut text,
+                "guaranteed",
+                &format!("{}, because {}.", promise.condition.name(), promise.because),
+            );
+            entry(
+                &mut text,
+                "",
+                &format!("This is for {store}. There, each operation needs both quorums."),
+            );
+            text.push('\n');
+            json["promise"] = json!(promise);
+        }
+        (text + &explained(explanation), json)
+    })?;
     args.output.print(|| json, || text)?;
+    Ok(Exit::AsExpected)
+}
+
+/// The guarantee of a protocol, and the figures of its quorums.
+fn show_protocol(args: &ExplainArgs, workload: &RunSpec) -> Result<Exit> {
+    let (figures, json) = of_workload(args, workload)?;
+    let figures = figures.unwrap_or_else(|| survival(workload));
+    args.output
+        .print(|| json, || guarantee_text(workload, &workload.promise(), &[]) + "\n" + &figures)?;
     Ok(Exit::AsExpected)
 }
 
@@ -230,11 +245,25 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
 fn of_model(
     args: &ExplainArgs,
     deployment: &Deployment,
+    workload: Option<&RunSpec>,
     config: &DatabaseConfig,
 ) -> Result<(String, Value)> {
-    let mut file = File::default();
-    file.like(config)?;
-    let workload = args.workload(file, None)?;
+    let workload = match workload {
+        Some(workload) if workload.runbook().is_some() => {
+            return Ok((String::new(), guarantee_json(workload, &workload.promise(), &[], None)));
+        }
+        Some(workload) => workload.clone(),
+        None => {
+            let mut file = File::default();
+            file.like(config)?;
+            let faults = args.nemesis.iter().flatten().filter(|fault| *fault != "none");
+            file.apply_overrides(Overrides {
+                nemesis: Some(faults.cloned().collect()),
+                ..Overrides::default()
+            });
+            file.to_simulated_spec()?
+        }
+    };
     // The database's own rule answers for zones and failures; the model has them, too, if it has the same nodes.
     let mut plain = args.clone();
     let (zones, fail) = (take(&mut plain.database.zone), take(&mut plain.figures.fail));
@@ -256,7 +285,10 @@ fn of_model(
     }
     let (figures, mut json) = of_workload(&plain, &workload)?;
     let choice = config.choice().map_err(|problem| anyhow!(problem))?;
-    if let Some((r, w)) = choice.smallest_quorums() {
+    if let Some((r, w)) = choice
+        .smallest_quorums()
+        .filter(|_| workload.database.is_some() && choice.store_in_words().is_none())
+    {
         (json["r"], json["w"]) = (r.into(), w.into());
     }
     let figures = figures

@@ -4,12 +4,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
+use quorate_engine::cluster::Replication;
 use quorate_engine::compat::release::before_0_2;
 use quorate_engine::model::quorum::{
     Failures, Goal, Limits, NODES_MAX, Names, NodeProperties, NodeSet, Outcome, ReadFraction,
     ReadWriteSystem, Search, StrategyRequirements, Zone, quorum_size, search,
 };
 use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::workloads::File;
+
+use crate::cli::question::Sizes;
 
 /// The quorum system to explain.
 #[derive(Debug, Clone, Args)]
@@ -17,7 +21,7 @@ pub(super) struct SystemArgs {
     /// Number of nodes, or of replicas of a database.
     #[arg(long, value_name = "N", conflicts_with = "reads")]
     pub(super) n: Option<u32>,
-    /// Read quorum size: a number, or a formula in N and f such as N/2+1.
+    /// Read quorum size: a number, a level such as quorum or all, or a formula in N and f such as N/2+1 (default: a majority).
     #[arg(long, value_name = "R")]
     pub(super) r: Option<String>,
     /// Write quorum size, likewise.
@@ -128,6 +132,9 @@ impl SystemArgs {
             if let Some((_, n)) = self.count()? {
                 return self.thresholds(n);
             }
+            if self.r.is_some() || self.w.is_some() {
+                return self.thresholds(Replication::default().total().into());
+            }
             bail!(
                 "no quorums given; expected a database as in `quorate explain cassandra --rf 3`, files as in `quorate explain \
                  --from .`, or sizes as in `quorate explain --n 5 --r 3 --w 3`; see --help"
@@ -140,6 +147,55 @@ impl SystemArgs {
             ReadWriteSystem::over_nodes(names, reads, self.writes.as_deref())
         };
         system.map_err(|error| anyhow!("--{error}"))
+    }
+
+    /// Whether there are other nodes than the replicas, or regions.
+    pub(super) fn has_spare_nodes(&self) -> bool {
+        self.reads.is_none()
+            && self.nodes.iter().any(|count| self.n.is_some() || count.contains('='))
+    }
+
+    /// These options as every command has them. Quorums that are more than sizes go into the workload. Beside a cluster
+    /// that `is_named`, `--f` only asks for figures.
+    pub(super) fn sizes(&self, is_named: bool, file: &mut File) -> Result<Sizes> {
+        if self.reads.is_some() || self.quorums.is_some() || self.system.is_some() {
+            let ReadWriteSystem { names, reads, writes } = &self.resolve()?;
+            file.set_of_cluster(
+                "nodes",
+                &toml::Value::from(names.iter().collect::<Vec<_>>()).to_string(),
+            )?;
+            for (field, rule) in [("read_quorums", reads), ("write_quorums", writes)] {
+                file.set_of_cluster(
+                    field,
+                    &toml::Value::from(rule.show(names).to_string()).to_string(),
+                )?;
+            }
+            return Ok(Sizes::default());
+        }
+        let n = self.n.or(self.nodes.join(",").parse().ok());
+        let failures = self.failures()?.filter(|_| !is_named);
+        let size = |what: &str, given: &Option<String>| -> Result<Option<i64>> {
+            Ok(match (given, n, failures) {
+                (Some(formula), Some(n), _) => {
+                    Some(quorum_size(what, formula, n, failures)?.into())
+                }
+                (Some(number), None, _) => Some(number.parse().ok().with_context(|| {
+                    format!("{what} = {number}: expected a number, or --n as well")
+                })?),
+                (None, Some(n), Some(failures)) => Some(failures.quorum(n)?.into()),
+                (None, None, Some(_)) => {
+                    bail!("--f needs the number of nodes; expected --n as well")
+                }
+                (None, _, None) => None,
+            })
+        };
+        Ok(Sizes {
+            nodes: self.nodes.clone(),
+            replicas: self.n,
+            r: size("R", &self.r)?,
+            w: size("W", &self.w)?,
+            protocol: None,
+        })
     }
 
     /// The number of nodes, and the option that specified it.
@@ -160,8 +216,6 @@ impl SystemArgs {
     /// Fails if an option defines quorums although the configuration has its own.
     pub(super) fn refuse_quorums(&self, configuration: &str) -> Result<()> {
         let given = [
-            ("r", &self.r, " --read LEVEL"),
-            ("w", &self.w, " --write LEVEL"),
             ("reads", &self.reads, " --read LEVEL"),
             ("writes", &self.writes, " --write LEVEL"),
             ("quorums", &self.quorums, ""),
@@ -184,9 +238,7 @@ impl SystemArgs {
         let size = |what: &str, given: &Option<String>| match (given, failures) {
             (Some(formula), _) => Ok(quorum_size(what, formula, n, failures)?),
             (None, Some(failures)) => Ok(failures.quorum(n)?),
-            (None, None) => {
-                bail!("{what} is not given; expected --{}, or --f", what.to_lowercase())
-            }
+            (None, None) => anyhow::Ok(n / 2 + 1),
         };
         Ok(ReadWriteSystem::thresholds(n as usize, size("R", &self.r)?, size("W", &self.w)?)?)
     }

@@ -6,8 +6,9 @@ use anyhow::{Context, Error, Result, bail, ensure};
 use quorate_engine::cluster::Deployment;
 use quorate_engine::databases::live::Existing;
 use quorate_engine::databases::manifests::{Cluster, Services};
-use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::databases::settings::{DatabaseConfig, PLAIN_QUORUMS};
 use quorate_engine::explain::{Checkout, Question};
+use quorate_engine::workloads::File;
 use quorate_engine::worlds::live::{Members, discover};
 
 use super::InitArgs;
@@ -109,9 +110,21 @@ impl InitArgs {
             );
         }
         let is_stand_in = !database.is_named(self.system.as_deref());
-        let system = self.system.as_deref().or(is_stand_in.then_some(STAND_IN));
-        let config = weakest(&database.deployment(system, self.nodes.clone())?)?;
-        Ok(Subject::Simulated { config, origin, is_stand_in })
+        let config_of = |system| weakest(&database.deployment(system, self.nodes.clone())?);
+        // R and W without a product are plain quorums. Earlier releases take the names of levels for those of the example.
+        let is_number = |level: &Option<String>| {
+            level.as_ref().is_some_and(|level| level.parse::<u16>().is_ok())
+        };
+        let config = config_of(self.system.as_deref().or(is_stand_in.then_some(STAND_IN)));
+        let is_plain = config.is_err() || is_number(&database.read) || is_number(&database.write);
+        if is_stand_in && is_plain && database.plain_quorums(&File::default()).is_some() {
+            return Ok(Subject::Simulated {
+                config: config_of(Some(PLAIN_QUORUMS))?,
+                origin,
+                is_stand_in: false,
+            });
+        }
+        Ok(Subject::Simulated { config: config?, origin, is_stand_in })
     }
 
     /// The files of this directory, unless the options name the database to simulate.

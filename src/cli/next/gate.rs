@@ -2,6 +2,7 @@
 
 use quorate_engine::databases::settings::System;
 use quorate_engine::explain::{Asked, Group, Proposal, Requirements, Search};
+use quorate_engine::guarantee::RequiredModel;
 
 use super::{Next, Retyped};
 use crate::cli::Command;
@@ -84,7 +85,10 @@ pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) 
         .without(&["latencies", "html", "svg", "junit", "markdown", "rounds", "seed"])
         .for_command("explain")?
         .with("failures", required.failures);
-    if let Some((_, name)) = CONDITIONS.iter().find(|it| Some(it.0) == required.condition) {
+    if let Some((_, name)) = CONDITIONS
+        .iter()
+        .find(|(condition, _)| Some(RequiredModel::Condition(*condition)) == required.model())
+    {
         gate = gate.with("consistency", name);
     }
     let Command::Explain(args) = gate.parsed().filter(|_| gate.is_repeatable())? else {

@@ -10,7 +10,6 @@ use quorate_engine::worlds::Target;
 
 use super::{Next, Retyped};
 use crate::cli::Command;
-use crate::cli::database::Modelled;
 use crate::cli::target::Resolved;
 
 /// Each try parses a command line, and resolves its workload.
@@ -128,13 +127,14 @@ impl Tested<'_> {
         if self.workload.is_real() {
             return Next::checked(purpose, &self.stronger_modes()?);
         }
-        let all = if let Some(Modelled(config)) = resolved(&self.line)?.modelled {
-            self.other_settings(&config.choice().ok()?)
+        let all = if let Some(database) = resolved(&self.line)?.workload.database {
+            self.other_settings(&database.choice())
         } else {
             let majority = self.workload.config.n / 2 + 1;
             let quorums = self.line.with("r", majority).with("w", majority);
             vec![
                 quorums.clone(),
+                self.line.with("set", "write_back=true"),
                 self.line.with("protocol", "abd"),
                 quorums.with("protocol", "abd"),
             ]

@@ -20,7 +20,6 @@ use quorate_output::report::{
 };
 
 use super::{RunArgs, again};
-use crate::cli::database::Modelled;
 use crate::cli::next::{Next, Tested, ended, for_budget};
 use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, failure_page, print, report};
@@ -30,7 +29,6 @@ pub(super) struct Ended<'a> {
     pub(super) workload: &'a RunSpec,
     pub(super) dir: &'a RunDir,
     pub(super) info: &'a RunInfo,
-    pub(super) modelled: Option<&'a Modelled>,
     /// Whether the user has asked the run to stop.
     pub(super) was_interrupted: bool,
 }
@@ -199,11 +197,14 @@ impl Ended<'_> {
 
     /// The result for the terminal, with the command that repeats the run.
     fn text(&self, checked: &Checked, contexts: &Contexts) -> String {
-        let Self { args, workload, dir, info, modelled, .. } = *self;
+        let Self { args, workload, dir, info, .. } = *self;
         let (timing, caveats) = (&checked.timing, &checked.verdict.caveats);
         let measured = (checked.duration, checked.traffic, timing);
-        let choice = modelled.and_then(|Modelled(database)| database.choice().ok());
-        let levels = &choice.map(|choice| choice.levels_in_words()).unwrap_or_default();
+        let levels = &workload
+            .database
+            .as_ref()
+            .map(|database| database.choice().levels_in_words())
+            .unwrap_or_default();
         let shown = RunText {
             caveats,
             levels,

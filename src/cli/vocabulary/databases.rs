@@ -204,13 +204,20 @@ pub(super) fn levels(line: &mut Line<'_>) {
     line.replace(|line, word| {
         let (name, value) = word.as_option().filter(|_| line.takes("read"))?;
         let is_count = value?.split(',').all(|it| it.trim().parse::<u16>().is_ok());
+        // A single letter is a formula of `explain`, and `compare` takes `all` for every size.
+        let is_word = |part: &str| {
+            part.len() > 1
+                && part.chars().all(|letter| letter.is_ascii_alphabetic() || letter == '_')
+        };
+        let has_level = value?.split(',').any(is_word)
+            && !(line.name() == "compare" && value?.eq_ignore_ascii_case("all"));
         let options: &[&str] = match name {
             // After --like or --from, `compare` adds a protocol with these quorum sizes.
             "r" | "w" if has_protocol_too && (is_count || value?.eq_ignore_ascii_case("all")) => {
                 return None;
             }
-            "r" if is_database => &["read"],
-            "w" if is_database => &["write"],
+            "r" if is_database || has_level => &["read"],
+            "w" if is_database || has_level => &["write"],
             "read" if is_protocol && is_count && line.takes("r") => &["r"],
             "write" if is_protocol && is_count && line.takes("w") => &["w"],
             "consistency-level" | "cl" => &["read", "write"],

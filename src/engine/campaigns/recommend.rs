@@ -123,13 +123,14 @@ pub fn candidates(
     zone: Option<&str>,
 ) -> Result<Vec<Candidate>, String> {
     let deployment = Options::from(config).deployment()?;
-    let required = explain::Requirements {
-        condition: Some(requirements.condition),
-        durability: requirements.durability,
-        failures: requirements.failures,
-        zones: requirements.data_centre.then_some(Domain::Region).into_iter().collect(),
-    };
-    let question = Question { hazards, clients_in: zone.map(str::to_owned), failure: None };
+    let zones = Vec::from_iter(requirements.data_centre.then_some(Domain::Region));
+    let required = explain::Requirements::new(
+        Some(requirements.condition),
+        requirements.durability,
+        requirements.failures,
+        zones,
+    );
+    let question = Question { hazards, clients_in: zone.map(str::to_owned), ..Question::default() };
     candidates_of(&deployment, &deployment.only_dataset()?, &required, &question)
 }
 
@@ -201,7 +202,7 @@ impl Candidate {
     /// Why the simulator's times are not those of these settings, as a clause.
     #[doc(hidden)]
     pub fn untimed(&self) -> Option<&'static str> {
-        self.config.choice().ok()?.untimed()
+        self.config.choice().ok()?.untimed(false)
     }
 
     fn safety(&self) -> Safety {
@@ -290,6 +291,11 @@ pub fn rank(
         // Then theory is wrong, or the model of the system.
         if cells().any(|cell| cell.measured.judgement == Some(Judgement::Broken)) {
             missed.push(Missed::Consistency);
+        }
+        // The figures of other settings cannot show that these meet a limit.
+        if candidate.untimed().is_some() {
+            missed.extend(requirements.latency.map(|_| Missed::Latency));
+            missed.extend(requirements.staleness.filter(|_| !is_fresh).map(|_| Missed::Staleness));
         }
         missed.extend((is_slow(reads) || is_slow(writes)).then_some(Missed::Latency));
         missed.extend(is_stale.then_some(Missed::Staleness));

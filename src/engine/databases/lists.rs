@@ -39,6 +39,7 @@ const MODELLED: (&[&settings::System], usize) = {
         while let [database, later @ ..] = databases {
             let mut systems = database.settings;
             while let [system, later @ ..] = systems {
+                system.assert_uses();
                 all[count] = *system;
                 count += 1;
                 systems = later;

@@ -29,6 +29,7 @@ mod mysql;
 mod nats;
 mod ovsdb;
 mod postgresql;
+mod quorums;
 mod rabbitmq;
 mod redis;
 mod zookeeper;
@@ -60,6 +61,7 @@ const DATABASES: &[&Database] = &[
     &nats::DATABASE,
     &ovsdb::DATABASE,
     &postgresql::DATABASE,
+    &quorums::DATABASE,
     &rabbitmq::DATABASE,
     &redis::DATABASE,
     &zookeeper::DATABASE,

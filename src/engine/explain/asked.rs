@@ -11,6 +11,8 @@ pub struct Asked<'a> {
     pub requirements: Option<&'a Requirements>,
     pub restart: bool,
     pub change: &'a [(String, String)],
+    /// Whether a requirement is about latency or stale reads, which only a simulation shows.
+    pub needs_simulation: bool,
 }
 
 /// The answers, if every assumption is right. Each is `None` unless it was asked for.
@@ -20,6 +22,8 @@ pub struct Answers {
     pub unmet: Option<Vec<Vec<Unmet>>>,
     pub restart: Option<Restart>,
     pub change: Option<Change>,
+    /// Whether nothing is required but that a runbook keeps what its settings guarantee.
+    pub(super) is_only_runbook: bool,
 }
 
 /// A list of nodes, with the noun if their names are numbers.
@@ -77,8 +81,10 @@ impl Deployment {
             review.groups.iter().map(|group| self.unmet(group, requirements)).collect()
         };
         let change = (!asked.change.is_empty()).then(|| self.change(asked.change, question));
+        let of_runbook = question.has_runbook().then(Requirements::default);
         Ok(Answers {
-            unmet: asked.requirements.map(unmet),
+            is_only_runbook: asked.requirements.is_none(),
+            unmet: asked.requirements.or(of_runbook.as_ref()).map(unmet),
             restart: asked.restart.then(|| self.restart(review, question)),
             change: change.transpose()?,
         })
@@ -112,6 +118,17 @@ impl Deployment {
     }
 }
 
+/// The answer for a runbook that must keep the guarantee of its settings, and serve its clients.
+pub(super) fn of_runbook(unmet: &[Unmet]) -> Result<String, String> {
+    match unmet.last() {
+        None => Ok("The runbook keeps the guarantee of its settings".to_owned()),
+        Some(Unmet { requirement: Requirement::Failures, why }) => {
+            Err(format!("The runbook stops the service: {why}"))
+        }
+        Some(_) => Err("The runbook breaks the guarantee of its settings".to_owned()),
+    }
+}
+
 impl Answers {
     /// The first no, or else the first yes; `None` if nothing was asked.
     pub(super) fn result(&self, review: &Review) -> Option<Result<String, String>> {
@@ -128,7 +145,10 @@ impl Answers {
     }
 
     fn of_requirements(&self, review: &Review) -> Option<Result<String, String>> {
-        self.unmet.as_ref()?;
+        let unmet = self.unmet.as_ref()?;
+        if self.is_only_runbook {
+            return Some(of_runbook(&unmet.concat()));
+        }
         Some(match self.misses(review).first() {
             Some(why) => Err(format!("Misses a requirement: {why}")),
             None => Ok("Meets all requirements".to_owned()),

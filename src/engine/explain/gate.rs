@@ -3,15 +3,18 @@
 #[cfg(test)]
 mod damage;
 
-use super::{Answers, Asked, Question};
+use super::{Answers, Asked, Question, Requirements};
 use crate::cluster::{Blocks, Deployment, Otherwise, Unknown};
 use crate::databases::settings::System;
+use crate::model::promise::Condition;
 use crate::model::topology::Origin;
+use crate::model::uses::{Bearing, Method, Omission};
+use crate::workloads::RunSpec;
 
 /// With more combinations of unknown facts, the gate is inconclusive.
 const COMBINATIONS_MAX: usize = 2000;
 
-/// The result of a gate. Only [`Deployment::conclude`] makes one, so no pass can skip the unknown facts.
+/// The result of a gate. Only this module makes one, so no pass can skip the unknown facts.
 #[derive(Debug, Clone)]
 pub struct Conclusion {
     outcome: Outcome,
@@ -28,6 +31,18 @@ pub enum Outcome {
 }
 
 impl Conclusion {
+    /// For the runbook of a server whose quorums are unknown, so that it has no deployment.
+    pub fn of_runbook(workload: &RunSpec) -> Self {
+        let guaranteed = workload.guaranteed();
+        let result = super::asked::of_runbook(&Requirements::default().unmet_by(&guaranteed));
+        let outcome = match (result, nothing_to_keep(guaranteed.consistency.condition)) {
+            (Err(text), _) => Outcome::Failed(text),
+            (Ok(_), Some(open)) => Outcome::Inconclusive(vec![open]),
+            (Ok(text), None) => Outcome::Passed(text),
+        };
+        Self { outcome, assumed: Vec::new() }
+    }
+
     pub fn outcome(&self) -> &Outcome {
         &self.outcome
     }
@@ -91,6 +106,40 @@ impl Trial<'_> {
     }
 }
 
+/// What keeps a gate from passing although the cluster is known.
+fn unanswered(review: &super::Review, question: &Question, asked: &Asked<'_>) -> Vec<Unknown> {
+    let mut omissions = question.omissions();
+    let mut all = Vec::new();
+    for group in review.groups.iter().filter(|group| !group.is_only_needed) {
+        let guarantee = &group.answer.guarantee;
+        if let Ok(choice) = guarantee.config.choice() {
+            omissions.extend(choice.omissions(Method::Theory));
+            let simulated =
+                choice.omissions(Method::Simulation).into_iter().filter(|_| asked.needs_simulation);
+            omissions.extend(simulated.filter(|omission| omission.bearing == Bearing::Latency));
+        }
+        if question.has_runbook() && asked.requirements.is_none() && guarantee.within.is_empty() {
+            all.extend(nothing_to_keep(guarantee.promise.condition));
+        }
+    }
+    for Omission { what, why, .. } in omissions {
+        all.push(Unknown::opaque(
+            format!("the requirements hold with {what}, which is not modelled ({why})"),
+            "test that on real nodes",
+        ));
+    }
+    all
+}
+
+fn nothing_to_keep(guaranteed: Condition) -> Option<Unknown> {
+    (guaranteed <= Condition::WrittenValues).then(|| {
+        Unknown::opaque(
+            "the runbook is safe, since its settings guarantee nothing",
+            "choose stronger settings",
+        )
+    })
+}
+
 impl Deployment {
     /// The outcome of the answers for this cluster; `None` if nothing was asked.
     #[doc(hidden)]
@@ -104,7 +153,11 @@ impl Deployment {
         let (result, system) = (answers.result(review)?, System::named(&self.system)?);
         // Probabilities belong to the nodes of this cluster, and decide no gate.
         let question = &Question { failure: None, ..question.clone() };
-        let (trial, unknowns) = (Trial { system, question, asked }, self.unknowns(system));
+        let trial = Trial { system, question, asked };
+        let mut unknowns = self.unknowns(system);
+        // Following a runbook once more for each value of each default would take minutes. The notes name these defaults.
+        unknowns.retain(|unknown| unknown.blocks != Blocks::Nothing || !question.has_runbook());
+        unknowns.extend(unanswered(review, question, asked));
         let deciding = |all: &[Unknown]| -> Vec<Unknown> {
             all.iter().filter(|one| trial.decides(self, one, true)).cloned().collect()
         };

@@ -14,9 +14,7 @@
 //! | which lines of a repository are to blame | `Lint::report` |
 //! | which simulated cluster models it | `Deployment::simulated` |
 
-mod answer;
 mod asked;
-mod cause;
 mod change;
 mod diagram;
 mod discovered;
@@ -30,15 +28,13 @@ mod platform;
 mod procedures;
 mod proposal;
 mod repository;
-mod requirements;
 mod restart;
 mod review;
 mod simulated;
 mod started;
 mod step;
-mod weakness;
+mod workload;
 
-pub use answer::{Answer, Guarantee, Question, Within};
 pub use asked::{Answers, Asked};
 pub use change::{Change, Hazard};
 pub use diagram::{Diagram, Ruled};
@@ -48,9 +44,11 @@ pub use gate::{Conclusion, Outcome};
 pub use options::Options;
 pub use proposal::{Proposal, Search};
 pub use repository::{Accepted, Checkout, Examined, Finding, Gate, Level, Lint, Report, State};
-pub use requirements::{Requirement, Requirements, Unmet};
 pub use restart::Restart;
 pub use review::{Group, Review};
 pub use step::{Action, Step};
-pub use weakness::operations;
-pub use weakness::{Severity, Weakness};
+
+pub use crate::guarantee::{
+    Answer, Guarantee, Question, Requirement, Requirements, Severity, Unmet, Weakness, Within,
+    operations,
+};

@@ -48,17 +48,6 @@ impl From<&DatabaseConfig> for Options {
     }
 }
 
-/// Finds a system; the error lists all.
-pub(super) fn system(
-    name: &str,
-    replicas: Option<&Replication>,
-) -> Result<&'static System, String> {
-    let replicas = replicas.cloned().unwrap_or_default();
-    DatabaseConfig { system: name.to_owned(), replicas, settings: Vec::new() }
-        .choice()
-        .map(|choice| choice.system)
-}
-
 impl Options {
     /// The deployment, in which every dataset has its number of replicas, and there are nodes.
     ///
@@ -66,10 +55,12 @@ impl Options {
     /// If a file or an option is wrong, or does not apply to the system.
     pub fn deployment(&self) -> Result<Deployment, String> {
         let mut deployment = self.read()?;
-        let system =
-            system(self.system.as_ref().unwrap_or(&deployment.system), self.replicas.as_ref())?;
+        let system = System::find(
+            self.system.as_ref().unwrap_or(&deployment.system),
+            self.replicas.as_ref(),
+        )?;
         if !deployment.system.is_empty() {
-            let of_files = self::system(&deployment.system, None)?;
+            let of_files = System::find(&deployment.system, None)?;
             if !Database::has_both(of_files, system) {
                 let (found, expected) = (of_files.name, system.name);
                 return Err(format!("the files are those of {found}, not of {expected}"));

@@ -79,15 +79,17 @@ impl Search<'_> {
         };
         let config = deployment.config(deployment.datasets.first()?).ok()?;
         let choice = config.choice().ok()?;
-        for Unknown { mut assumed, remedy, otherwise, .. } in open {
+        for Unknown { mut assumed, otherwise, .. } in open {
             match otherwise {
                 Otherwise::Setting(name) => {
                     let place = choice.system.settings.iter().position(|it| it.option == name)?;
                     proposal.settings.push((name.to_owned(), choice.values[place].to_string()));
                 }
                 Otherwise::Replicas => proposal.shape.push(("rf", choice.replicas.to_string())),
-                _ if remedy.contains("--down") => proposal.shape.push(("down", "none".to_owned())),
-                _ if remedy.contains("--controllers") => {
+                Otherwise::Down(_) | Otherwise::OneDown(_) => {
+                    proposal.shape.push(("down", "none".to_owned()))
+                }
+                Otherwise::Alone(_) | Otherwise::Beside => {
                     "three separate nodes elect the leader".clone_into(&mut assumed);
                     proposal.shape.push(("controllers", "3".to_owned()));
                 }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::platform::Exposure;
 use super::{Answer, Guarantee, Question, Weakness};
 use crate::cluster::{Dataset, Deployment};
-use crate::databases::settings::DatabaseSettings;
+use crate::databases::settings::{DatabaseSettings, System};
+use crate::guarantee::Breach;
 use crate::model::topology::{Domain, Service, Tolerance};
 use crate::workloads::Remedies;
 
@@ -88,12 +89,18 @@ impl Reviewer {
         let title = choice.to_string();
         if !self.known.contains_key(&title) {
             let mut guarantee = deployment.guarantee(&choice, question)?;
-            let remedies = if self.has_remedies {
+            // No other setting makes up for a step that loses data.
+            let has_own_remedy = choice.has_own_remedy()
+                || guarantee
+                    .breach
+                    .as_ref()
+                    .is_some_and(|breach| !matches!(breach, Breach::Hazard(_)));
+            let remedies = if self.has_remedies && !has_own_remedy {
                 deployment.remedies(dataset, &choice, question.hazards)?
             } else {
                 Remedies { changes: Vec::new(), limit: None }
             };
-            if !choice.spans_data_centres() {
+            if !has_own_remedy {
                 guarantee.promise.remedy = remedies.to_string();
             }
             self.known.insert(title.clone(), (guarantee, remedies));
@@ -169,13 +176,13 @@ impl Deployment {
     }
 
     /// A review without remedies.
-    pub(super) fn survey(&self, question: &Question) -> Result<Review, String> {
+    pub(crate) fn survey(&self, question: &Question) -> Result<Review, String> {
         self.review_with(question, false)
     }
 
     /// The datasets as they are on the nodes with the strictest settings, where these differ from the weakest.
     pub(super) fn strictest(&self) -> Result<Vec<Dataset>, String> {
-        let system = super::options::system(&self.system, None)?;
+        let system = System::find(&self.system, None)?;
         let strictest = |dataset: &Dataset| {
             let mut strictest = dataset.clone();
             strictest.apply(system, None, &dataset.strictest).map(|()| strictest)
@@ -192,8 +199,11 @@ impl Deployment {
         {
             return Err(format!("--clients-in {region}: expected {}", regions.join(" or ")));
         }
-        let mut reviewer =
-            Reviewer { notes: self.notes.clone(), has_remedies, ..Reviewer::default() };
+        let mut reviewer = Reviewer {
+            notes: [question.notes(), self.notes.clone()].concat(),
+            has_remedies,
+            ..Reviewer::default()
+        };
         let (mut invalid, strictest) = (Vec::new(), self.strictest()?);
         let needed = strictest.iter().chain(&self.dependencies).map(|dataset| (dataset, true));
         for one @ (dataset, _) in self.datasets.iter().map(|it| (it, false)).chain(needed) {

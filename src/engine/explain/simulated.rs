@@ -45,6 +45,12 @@ impl Deployment {
     /// # Errors
     /// If the settings are invalid, or datasets have different ones.
     pub fn simulated(&self) -> Result<(DatabaseConfig, Option<String>), String> {
+        self.simulated_on(0)
+    }
+
+    /// The same if the simulator has at least so many of its nodes.
+    #[doc(hidden)]
+    pub fn simulated_on(&self, count: u16) -> Result<(DatabaseConfig, Option<String>), String> {
         let dataset = &self.only_dataset()?;
         let config = self.config(dataset)?;
         let choice = config.choice()?;
@@ -52,7 +58,14 @@ impl Deployment {
         let (topology, nodes) = (&self.topology, &self.topology.nodes);
         let has_regions = !topology.zones(Domain::Region).names.is_empty();
         let left_out = [
-            ("the other nodes", topology.members("").len() > usize::from(choice.n())),
+            ("the other nodes", topology.members("").len() > usize::from(choice.n().max(count))),
+            (
+                "which replicas have no node",
+                choice
+                    .counts()
+                    .iter()
+                    .any(|(region, count)| topology.members(region).len() < (*count).into()),
+            ),
             ("regions", has_regions && config.replicas.centres().len() < 2),
             ("racks", topology.zones(Domain::Rack).names.len() > 1),
             ("roles", nodes.iter().any(|node| node.roles != [Role::Voter])),

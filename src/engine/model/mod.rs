@@ -9,5 +9,6 @@ pub mod protocol;
 pub mod quorum;
 pub(crate) mod runbook;
 pub mod topology;
+pub mod uses;
 
 pub use protocol::promise;

@@ -21,7 +21,6 @@ use super::run::{
 use super::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
 use super::timing::Timing;
 use super::verdict::{VerdictFile, caveats_of_run};
-use crate::databases::settings::DatabaseConfig;
 use crate::support::time::Nanos;
 use crate::support::wording::counted;
 use crate::workloads::RunSpec;
@@ -48,8 +47,6 @@ pub struct Options<'r> {
     pub record_only: bool,
     /// The limits on time and memory.
     pub bounds: Option<Bounds<'r>>,
-    /// The database that a simulated cluster models. Its assumptions become caveats.
-    pub database: Option<&'r DatabaseConfig>,
     /// Gets sentences for the user: how long the run takes, and what it waits for.
     pub notices: Option<Sender<String>>,
     /// Where a campaign keeps its cluster between runs.
@@ -201,7 +198,7 @@ impl Life<'_> {
 
     /// A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
     fn conclude(self, run: Run, cut: Option<Cut>, observer: &mut dyn Observer) -> Result<Outcome> {
-        let Self { workload, dir, info, options, .. } = self;
+        let Self { workload, dir, info, .. } = self;
         let (duration, traffic, timing) = (run.duration, run.traffic, run.timing.clone());
         let (was_stopped, budget) = (run.stopped_at.is_some(), observer.begin_check(&run));
         let (mut judged, grounds) =
@@ -221,8 +218,7 @@ impl Life<'_> {
             &judged,
         )
         .with_grounds(&grounds);
-        verdict.caveats =
-            caveats_of_run((workload, options.database), &timing, &judged, Some(&grounds));
+        verdict.caveats = caveats_of_run(workload, &timing, &judged, Some(&grounds));
         dir.save_gaps(&with_cut(&grounds.gaps_of_history, cut))?;
         verdict.save(dir)?;
         dir.replace("certificate.json", |mut out| judged.certificate.write(&mut out))?;

@@ -1,16 +1,14 @@
 //! What a result leaves open. It is stored with the result, so that every command and page shows the same.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
-use super::RunSpec;
+use super::{RunSpec, SimulatedDatabase};
 use crate::databases::live::{Existing, RealCluster};
 use crate::databases::settings::{Assumption, DatabaseConfig};
-use crate::model::nemesis::{Change, FaultKind};
+use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Hazards, promise};
 use crate::model::protocol::Durability;
-use crate::model::runbook::Runbook;
+use crate::model::uses::{Method, Omission};
 use crate::worlds::Target;
 
 /// A power failure is a crash that tests more, so it is a kind of fault of its own.
@@ -46,8 +44,8 @@ impl Caveats {
 }
 
 impl RunSpec {
-    /// The caveats that all runs of this workload have. `database` is what its cluster simulates, if that is known.
-    pub fn caveats(&self, database: Option<&DatabaseConfig>) -> Caveats {
+    /// The caveats that all runs of this workload have.
+    pub fn caveats(&self) -> Caveats {
         let mut not_tested = Vec::new();
         if self.config.durability != Durability::SyncBeforeAck
             && !self.hazards().lost_unsynced
@@ -66,7 +64,15 @@ impl RunSpec {
                 .filter(|_| self.has_fault(&FaultKind::CRASH))
                 .map(str::to_owned),
         );
-        let assumes = self.assumptions(database).iter().map(ToString::to_string).collect();
+        if !self.is_real() {
+            not_tested.extend(self.omissions(Method::Simulation).iter().map(Omission::to_string));
+        }
+        let assumptions = self.assumptions(self.database.as_ref());
+        let assumes = self
+            .start_in_words()
+            .into_iter()
+            .chain(assumptions.iter().map(ToString::to_string))
+            .collect();
         Caveats { not_tested, assumes, ..Caveats::default() }
     }
 
@@ -75,19 +81,19 @@ impl RunSpec {
         self.assumptions(None).iter().any(|one| one.name == Assumption::CLOCKS)
     }
 
-    /// What the guarantee takes for granted.
-    fn assumptions(&self, database: Option<&DatabaseConfig>) -> Vec<Assumption> {
+    /// What the guarantee takes for granted. Without a database, a simulated cluster only has the assumptions of its protocol.
+    fn assumptions(&self, database: Option<&SimulatedDatabase>) -> Vec<Assumption> {
         let hazards = self.hazards();
         let of_database = |config: &DatabaseConfig, hazards: Hazards| {
             config.choice().map(|choice| choice.assumptions(hazards)).unwrap_or_default()
         };
         let mut all = match (&self.target, database) {
             (Target::Simulated, Some(database)) if self.has_store_events() => {
-                of_database(database, hazards)
+                database.choice().assumptions(hazards)
             }
-            (Target::Simulated, Some(database)) => return of_database(database, hazards),
+            (Target::Simulated, Some(database)) => return database.choice().assumptions(hazards),
             (Target::Simulated, None) => Assumption::general(hazards, |hazards| {
-                Some(promise(&self.config, hazards).condition)
+                Some(promise(&self.at_start(&self.config), hazards).condition)
             }),
             // Each run of a varied workload has a guarantee of its own.
             (Target::Installed(real) | Target::Existing(Existing { real, .. }), _)
@@ -125,21 +131,5 @@ impl RunSpec {
             Some(_) => "",
             None => " with an empty restart",
         }
-    }
-
-    /// The kinds of faults that it injects.
-    pub fn fault_kinds(&self) -> BTreeSet<String> {
-        let kinds = self.nemesis.iter().map(|fault| match fault.value {
-            1.. if *fault.kind == FaultKind::CRASH => POWER_FAILURE,
-            _ => fault.kind.name,
-        });
-        let of_runbook =
-            self.runbook().into_iter().flat_map(Runbook::faults).filter(|fault| !fault.is_end).map(
-                |fault| match fault.change {
-                    Change::Kill { lose_unsynced: true, .. } => POWER_FAILURE,
-                    _ => fault.kind.name,
-                },
-            );
-        kinds.chain(of_runbook).map(str::to_owned).collect()
     }
 }

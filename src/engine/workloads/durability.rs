@@ -7,7 +7,7 @@ use super::{Expectation, RunSpec, WorkloadError};
 use crate::databases::live::Existing;
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Condition, keeps_acknowledged, reads_meet_writes};
-use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting, Timestamps};
+use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting};
 use crate::worlds::Target;
 
 /// What a cluster says about acknowledged writes, under the faults of a workload.
@@ -79,8 +79,6 @@ impl RunSpec {
         }
         let hazards = self.hazards();
         let has_guarantee = condition > Condition::WrittenValues;
-        let has_timestamps =
-            !self.is_real() && matches!(self.config.protocol, Protocol::Lww | Protocol::Sloppy);
         match self.modelled_config().as_ref().and_then(keeps_acknowledged) {
             Some(true) if has_guarantee && self.model_has_guarantee() => {
                 DurabilityPromise::Guaranteed
@@ -94,9 +92,7 @@ impl RunSpec {
             {
                 DurabilityPromise::NotGuaranteed
             }
-            // A write with the timestamp of a slow clock loses to an older one.
-            None if hazards.clock_skew && has_timestamps => DurabilityPromise::NotGuaranteed,
-            None if self.config.timestamps() == Timestamps::Seconds => {
+            None if !self.is_real() && self.config.loses_to_clocks(hazards.clock_skew) => {
                 DurabilityPromise::NotGuaranteed
             }
             None => DurabilityPromise::Unstated,
@@ -104,10 +100,12 @@ impl RunSpec {
     }
 
     /// The simulated cluster, or the one by which `quorate explain` answers for a real system.
-    pub(super) fn modelled_config(&self) -> Option<Configuration> {
+    pub(crate) fn modelled_config(&self) -> Option<Configuration> {
         match &self.target {
             Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
-                real.terms(self.config.n)?.choice().ok()?.config().ok()
+                let terms = real.terms(self.config.n)?;
+                let choice = terms.choice().ok()?;
+                self.model_of(&choice).or_else(|_| choice.config()).ok()
             }
             Target::Program(_) => None,
             Target::Simulated => Some(self.config.clone()),
@@ -127,7 +125,7 @@ impl RunSpec {
         let kills = |kind: &FaultKind| {
             *kind == FaultKind::CRASH || *kind == FaultKind::FULL_DISKS || kind.damages_files
         };
-        self.nemesis.iter().any(|fault| kills(fault.kind))
+        self.faults().any(|fault| kills(fault.kind))
     }
 
     /// Whether it kills nodes of a real system whose settings let it keep the latest writes in memory.

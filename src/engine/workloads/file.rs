@@ -31,6 +31,8 @@ pub struct File {
     links: Vec<RawLink>,
     /// The configuration of a real system that the cluster models, if any.
     pub(super) terms: Option<DatabaseConfig>,
+    /// The number of nodes of that system, as in `--nodes`; empty for one for each replica.
+    pub(super) node_counts: Vec<String>,
     /// The cluster at its location, with the password that the field `url` lacks.
     pub(super) located: Option<(Existing, Located)>,
     /// The cluster of the URL, once it has been discovered.
@@ -144,6 +146,7 @@ impl File {
             nemesis,
             links,
             terms: None,
+            node_counts: Vec::new(),
             located: None,
             discovered: None,
             seed,
@@ -366,7 +369,7 @@ pub(super) fn is_foreign(protocol: Protocol, name: &str) -> bool {
 }
 
 /// The names of the fields of a table. Those of `cluster` follow from the settings of protocols.
-fn fields_of(table: &str) -> Vec<&'static str> {
+pub(super) fn fields_of(table: &str) -> Vec<&'static str> {
     match table {
         "system" => {
             let commands = COMMANDS.iter().flat_map(|(_, begin, end)| [*begin, *end]);

@@ -1,11 +1,13 @@
 //! Deletes, runbooks and the final repair of a workload.
 
+use std::borrow::Cow;
+
 use super::RunSpec;
 use super::file::{Field, File};
 use super::resolve::Resolved;
 use crate::databases::own::functions;
 use crate::model::client::Action;
-use crate::model::nemesis::{Change, FaultKind};
+use crate::model::nemesis::FaultKind;
 use crate::model::protocol::{Configuration, Durability, Object, Protocol, Ring};
 use crate::model::runbook::overlap::NODES_MAX;
 use crate::model::runbook::{Runbook, Step, Work};
@@ -22,6 +24,8 @@ pub struct Lifecycle {
     pub runbook: Option<Runbook>,
     /// Whether the run ends with a repair, and on real nodes with a comparison of the replicas.
     pub(crate) final_repair: bool,
+    /// Whether the first step of the runbook is not the user's, but stands for more nodes than replicas.
+    pub(crate) has_spare_nodes: bool,
 }
 
 /// Reads these fields into a workload that has all others.
@@ -48,8 +52,21 @@ pub(super) fn read(file: &File, workload: &mut RunSpec) -> Resolved<()> {
                 "says all that happens; expected no other faults, script or schedule",
             ));
         }
-        workload.set_runbook(&text).map_err(|(line, problem)| {
-            file.source.error_in_text(&place, "runbook", line, problem)
+        // A stored run only has the runbook to say that there are fewer replicas than nodes.
+        let factor = file
+            .spare_nodes(&workload.config)
+            .and(file.database())
+            .map(|terms| terms.replicas.total());
+        let first =
+            factor.map(|factor| format!("replication-factor {factor}\n")).unwrap_or_default();
+        workload.lifecycle.has_spare_nodes = factor.is_some();
+        workload.set_runbook(&(first + &text)).map_err(|(line, problem)| {
+            file.source.error_in_text(
+                &place,
+                "runbook",
+                line.saturating_sub(factor.is_some().into()),
+                problem,
+            )
         })?;
     }
     for (raw, fault) in file.nemesis.iter().zip(&workload.nemesis) {
@@ -89,16 +106,17 @@ impl RunSpec {
     pub fn has_store_events(&self) -> bool {
         self.runbook().is_some()
             || self.lifecycle.final_repair
-            || self.nemesis.iter().any(|fault| is_event(fault.kind))
+            || self.faults().any(|fault| is_event(fault.kind))
     }
 
     /// An error has its line in the text, from 0.
     pub(crate) fn set_runbook(&mut self, text: &str) -> Result<(), (usize, String)> {
-        let has_timestamps = |config: &Configuration| {
+        let is_quorum_store = |config: &Configuration| {
             self.is_described()
+                || config.has_counted_versions()
                 || matches!(config.protocol, Protocol::Lww | Protocol::Sloppy | Protocol::CasPaxos)
         };
-        let config = self.store().filter(has_timestamps).ok_or((0, NEEDS_A_STORE.to_owned()))?;
+        let config = self.store().filter(is_quorum_store).ok_or((0, NEEDS_A_STORE.to_owned()))?;
         if self.config.n > NODES_MAX || self.clients.registers.object != Object::Register {
             return Err((0, format!("a runbook needs registers, and at most {NODES_MAX} nodes")));
         }
@@ -179,10 +197,11 @@ impl RunSpec {
                 .contains(&kind);
         if changes_quorums && !config.has_plain_quorums() {
             return Some(
-                "needs plain levels in one data centre, such as QUORUM, or the protocol lww with r and w",
+                "needs plain levels in one data centre, such as QUORUM, or the protocol lww with r and w (versions=timestamps)",
             );
         }
-        let is_simulated = matches!(config.protocol, Protocol::Lww | Protocol::Sloppy);
+        let is_simulated = matches!(config.protocol, Protocol::Lww | Protocol::Sloppy)
+            || config.has_counted_versions();
         (!is_simulated && !self.is_real()).then_some("is only simulated for plain reads and writes; expected the protocol lww, or --system cassandra")
     }
 
@@ -228,11 +247,21 @@ impl RunSpec {
                 .any(|(_, action)| action == Action::DELETE)
     }
 
-    pub(super) fn has_power_failure_in_runbook(&self) -> bool {
-        self.runbook().is_some_and(|it| {
-            it.faults()
-                .any(|fault| matches!(fault.change, Change::Kill { lose_unsynced: true, .. }))
-        })
+    /// The replicas of a key when the run begins, given the model of all nodes.
+    pub(crate) fn at_start<'c>(&self, config: &'c Configuration) -> Cow<'c, Configuration> {
+        match self.runbook().and_then(Runbook::first_factor) {
+            Some(factor) => Cow::Owned(config.at_factor(factor)),
+            None => Cow::Borrowed(config),
+        }
+    }
+
+    /// How the first step of its runbook was read, as a clause; `None` if it is a step like the others.
+    pub(crate) fn start_in_words(&self) -> Option<String> {
+        let factor = self.runbook()?.first_factor().filter(|_| !self.lifecycle.has_spare_nodes)?;
+        Some(format!(
+            "the first step, `replication-factor {factor}`, describes the cluster: it begins with RF {factor} on {} nodes. To lower the factor instead, put `wait 0s` before that step",
+            self.config.n
+        ))
     }
 
     /// Why its replicas may disagree until they are repaired; `None` if they converge by themselves.
@@ -259,7 +288,7 @@ impl RunSpec {
     }
 }
 
-const NEEDS_A_STORE: &str = "needs a quorum store that Quorate operates; expected [like] or --system with cassandra, the protocol lww, or leaderless = true in [server]";
+const NEEDS_A_STORE: &str = "needs a quorum store that Quorate operates; expected [like] or --system with cassandra, plain quorums, the protocol lww, or leaderless = true in [server]";
 
 fn is_event(kind: &FaultKind) -> bool {
     FaultKind::STORE_EVENTS.contains(&kind)

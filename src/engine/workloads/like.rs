@@ -1,12 +1,16 @@
 //! The simulated cluster that models a database with its settings, and what that cluster guarantees.
 
 use super::{File, Remedies, RunSpec};
+use crate::cluster::Replication;
 use crate::databases::config_in_modes;
 use crate::databases::live::RealCluster;
-use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, Differences};
+use crate::databases::settings::{
+    Assumption, DatabaseConfig, DatabaseSettings, Differences, System, Value,
+};
 use crate::model::nemesis::{FaultKind, Targets};
 use crate::model::promise::{Condition, Hazards, Promise, Survived};
 use crate::model::protocol::Configuration;
+use crate::model::runbook::Runbook;
 
 /// The properties of a system's configuration that the cluster of a workload models.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,12 +25,41 @@ pub struct ModeledSystem {
     pub differences: Differences,
 }
 
+/// The settings of the database that a simulated cluster models.
+#[derive(Debug, Clone)]
+pub struct SimulatedDatabase {
+    system: &'static System,
+    /// At the start of the run.
+    replicas: Replication,
+    values: Vec<Value>,
+}
+
+impl SimulatedDatabase {
+    pub fn choice(&self) -> DatabaseSettings<'_> {
+        DatabaseSettings {
+            system: self.system,
+            replicas: &self.replicas,
+            values: self.values.clone(),
+        }
+    }
+}
+
+/// Settings are the same if users write them alike.
+impl PartialEq for SimulatedDatabase {
+    fn eq(&self, other: &Self) -> bool {
+        self.choice().to_string() == other.choice().to_string()
+    }
+}
+
 impl DatabaseSettings<'_> {
     /// The cluster as the simulator configures it.
     ///
     /// # Errors
     /// If the configuration is impossible.
     pub fn config(&self) -> Result<Configuration, String> {
+        if let Some(config) = self.system.behaviour.protocol {
+            return self.model().map(|_| config.clone());
+        }
         let workload =
             File::of_model(self.system.name.to_owned(), &self.model()?).to_simulated_spec();
         workload.map(|workload| workload.config).map_err(|error| error.to_string())
@@ -47,17 +80,54 @@ impl DatabaseSettings<'_> {
 
 impl RunSpec {
     /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
-    pub(super) fn set_like(&mut self, terms: &DatabaseConfig) {
-        if let Ok(choice) = terms.choice()
-            && let Ok(model) = choice.model()
+    pub(super) fn set_like(&mut self, terms: &DatabaseConfig) -> Result<(), String> {
+        let given = terms.choice()?;
+        // In these cases, the fields of the model do not say everything.
+        if self.has_fault(&FaultKind::REPLICATION_FACTOR)
+            || given.system.behaviour.protocol.is_some()
         {
-            let (remedies, survived) = (choice.remedies(self.hazards()), choice.survived());
-            if self.runbook().is_none() {
-                self.name = choice.to_string();
-            }
-            let (settings, differences) = (choice.settings(), model.differences);
-            self.like = Some(ModeledSystem { settings, remedies, survived, differences });
+            self.config = self.model_of(&given)?;
         }
+        let replicas = match self.runbook().and_then(Runbook::first_factor) {
+            Some(factor) => Replication::new(factor.into()).map_err(|error| error.to_string())?,
+            None => terms.replicas.clone(),
+        };
+        let database = SimulatedDatabase { system: given.system, replicas, values: given.values };
+        let choice = database.choice();
+        if self.runbook().is_none() {
+            self.name = choice.to_string();
+        }
+        self.like = Some(ModeledSystem {
+            differences: choice.model()?.differences,
+            settings: choice.settings(),
+            remedies: choice.remedies(self.hazards()),
+            survived: choice.survived(),
+        });
+        self.database = Some(database);
+        Ok(())
+    }
+
+    /// The simulated cluster for these settings. If the replication factor changes, it has a node for each replica that
+    /// there may be, and its levels keep their names.
+    pub(crate) fn model_of(&self, choice: &DatabaseSettings<'_>) -> Result<Configuration, String> {
+        let config = choice.config()?;
+        if !self.has_fault(&FaultKind::REPLICATION_FACTOR) {
+            return Ok(config);
+        }
+        if !config.has_plain_quorums() {
+            return Err("a change of the replication factor needs plain levels in one data centre, and timestamps".to_owned());
+        }
+        let largest = self.runbook().map_or(choice.n(), Runbook::largest_factor);
+        let nodes = self.runbook().map_or(choice.n(), |runbook| runbook.ring.replication_factor);
+        let replicas = &Replication::new(largest.into()).map_err(|error| error.to_string())?;
+        Ok(DatabaseSettings { replicas, ..choice.clone() }
+            .config()?
+            .on_nodes(nodes, choice.scales()))
+    }
+
+    /// Whether it simulates a database that keeps acknowledged writes in the memory of its process.
+    pub(crate) fn buffers_writes(&self) -> bool {
+        self.like.as_ref().is_some_and(|like| like.differences.buffers_writes)
     }
 
     /// The simulated cluster that models this workload's real system, under the same kinds of faults.
@@ -79,7 +149,7 @@ impl RunSpec {
             return Err("its runbook already says each step".to_owned());
         }
         model.lifecycle.deletes = self.delete_weight();
-        let buffers = model.like.as_ref().is_some_and(|like| like.differences.buffers_writes);
+        let buffers = model.buffers_writes();
         model.nemesis.clone_from(&self.nemesis);
         for fault in &mut model.nemesis {
             // The search finds the leader by its steps.

@@ -6,12 +6,15 @@ use toml::Value;
 use super::cluster_fields::{can_set, release, text};
 use super::file::{Field, File, Place, WorkloadError};
 use crate::databases::settings::DatabaseConfig;
+use crate::model::protocol::Configuration;
+use crate::model::runbook::overlap::NODES_MAX;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LikeTable {
     database: Field<Value>,
     rf: Option<Field<Value>>,
+    nodes: Option<Field<Value>>,
     #[serde(default)]
     settings: toml::Table,
 }
@@ -25,11 +28,19 @@ fn flattened(prefix: &str, table: &toml::Table) -> Vec<(String, String)> {
     settings.collect()
 }
 
+/// A number, or one for each region, as an option would have it.
+fn counts(value: &Value) -> String {
+    let Some(table) = value.as_table() else { return text(value) };
+    let by_region: Vec<String> =
+        flattened("", table).iter().map(|(region, count)| format!("{region}={count}")).collect();
+    by_region.join(",")
+}
+
 impl File {
     /// Makes the cluster the model of the database of a table.
     pub(super) fn apply_like_table(
         &mut self,
-        LikeTable { database, rf, settings }: &LikeTable,
+        LikeTable { database, rf, nodes, settings }: &LikeTable,
     ) -> Result<(), WorkloadError> {
         let is_other_cluster = |name: &str| {
             ["cluster.", "system.", "server.", "maelstrom.", "http."]
@@ -43,20 +54,16 @@ impl File {
                 "conflicts with [like], which describes the cluster; expected one of the two",
             ));
         }
-        let replicas = rf.as_ref().map(|Field { value, place }| {
-            let by_region = |table| {
-                flattened("", table)
-                    .iter()
-                    .map(|(region, count)| format!("{region}={count}"))
-                    .collect::<Vec<_>>()
-                    .join(",")
-            };
-            value
-                .as_table()
-                .map_or_else(|| text(value), by_region)
-                .parse()
-                .map_err(|problem: String| self.source.error(place, "like.rf", problem))
+        let size = rf
+            .as_ref()
+            .map(|field| ("like.rf", field))
+            .or(nodes.as_ref().map(|field| ("like.nodes", field)));
+        let replicas = size.map(|(name, Field { value, place })| {
+            counts(value).parse().map_err(|problem: String| self.source.error(place, name, problem))
         });
+        if let Some(nodes) = nodes {
+            self.node_counts = counts(&nodes.value).split(',').map(str::to_owned).collect();
+        }
         let replicas = replicas.transpose()?.unwrap_or_default();
         let config = DatabaseConfig {
             system: text(&database.value),
@@ -100,7 +107,31 @@ impl File {
             self.set_of_system(name, "--system", Some(value));
         }
         self.set_of_system("settings", "--system", Some(settings));
+        if !self.node_counts.is_empty() {
+            let count = self.node_counts.join(",").parse::<i64>();
+            let count = count.map_err(|_| {
+                self.source
+                    .problem("`nodes` in [like]: expected one number with --system".to_owned())
+            })?;
+            self.set("cluster.nodes", Place::Option("--system"), Some(count));
+        }
         Ok(())
+    }
+
+    /// The number of nodes of its database, as in `--nodes`; empty for one for each replica.
+    #[doc(hidden)]
+    pub fn node_counts(&mut self) -> &mut Vec<String> {
+        &mut self.node_counts
+    }
+
+    /// The number of nodes, if there are more than replicas, and the simulator has them all. Only a runbook needs them.
+    pub(super) fn spare_nodes(&self, config: &Configuration) -> Option<u16> {
+        let replicas = self.terms.as_ref()?.replicas.total();
+        let count = self.node_counts.join(",").parse().ok()?;
+        (self.has("runbook")
+            && config.has_plain_quorums()
+            && (replicas + 1..=NODES_MAX).contains(&count))
+        .then_some(count)
     }
 
     /// The database that the cluster models, if any.

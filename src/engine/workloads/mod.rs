@@ -3,7 +3,6 @@
 //! A workload is a small TOML file. Every field has a default and can be overridden on the command line
 //! ([`Overrides`]). Errors are reported before the run starts, with the line or option at fault.
 
-mod after_events;
 mod aspect;
 mod caveats;
 mod client_program;
@@ -15,7 +14,7 @@ pub mod earlier;
 mod existing;
 mod faults;
 mod file;
-mod levels;
+mod injected;
 mod lifecycle;
 mod like;
 mod like_table;
@@ -23,6 +22,7 @@ mod modes;
 pub mod name;
 mod objects;
 mod own_server;
+mod plain;
 mod program;
 mod quorums;
 mod remedies;
@@ -47,9 +47,11 @@ pub(crate) use cluster_fields::can_set;
 pub use durability::DurabilityPromise;
 pub(crate) use durability::DurabilityTest;
 pub use file::{File, Overrides, WorkloadError};
+pub(crate) use injected::FaultSource;
 pub(crate) use lifecycle::Lifecycle;
-pub use like::ModeledSystem;
+pub use like::{ModeledSystem, SimulatedDatabase};
 pub use name::slug;
+pub(crate) use objects::promise as promise_for_objects;
 pub use remedies::{Remedies, Remedy};
 pub(crate) use saved_run::CLUSTER_TABLES;
 pub use schedule::{Branch, Schedule};

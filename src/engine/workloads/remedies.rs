@@ -96,8 +96,7 @@ impl<'a> DatabaseSettings<'a> {
         hazards: Hazards,
         survived: &dyn Fn(&DatabaseSettings<'_>) -> Option<Survived>,
     ) -> Remedies {
-        if self.spans_data_centres() {
-            // The guarantee itself explains what a change costs there.
+        if self.has_own_remedy() {
             return Remedies { changes: Vec::new(), limit: None };
         }
         let Some(own) = Strength::of(self, hazards) else {
@@ -139,8 +138,11 @@ impl<'a> DatabaseSettings<'a> {
                 continue;
             }
             let own = self.values[place];
-            let others: Vec<Value> =
+            let mut others: Vec<Value> =
                 setting.values(n).filter(|value| *value != own && is_tried(*value, n)).collect();
+            if self.system.behaviour.only_restored.contains(&setting.option) {
+                others.retain(|value| *value == setting.default_for(n));
+            }
             let changed = choices
                 .iter()
                 .flat_map(|choice| others.iter().map(move |value| choice.with(place, *value)));

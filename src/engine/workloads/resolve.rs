@@ -107,7 +107,10 @@ impl NodeTraits {
             single_writer: facts.single_writer,
             only_object: None,
             kind: Kind::ProtocolSettings,
-            is_simulated_store: matches!(protocol, Protocol::Lww | Protocol::Sloppy),
+            is_simulated_store: matches!(
+                protocol,
+                Protocol::Abd | Protocol::Lww | Protocol::Sloppy
+            ),
             is_in_pods: false,
             has_leader: false,
             clock_skew_unsupported: None,
@@ -188,7 +191,11 @@ impl File {
             cluster_fields::node_count(&real.spec)
                 .or_else(|| real.spec.server.as_ref()?.nodes_needed())
         });
-        let (mut config, node_names) = cluster(self, existing.as_ref(), needed)?;
+        let (mut config, mut node_names) = cluster(self, existing.as_ref(), needed)?;
+        if let Some(count) = self.spare_nodes(&config) {
+            config.n = count;
+            node_names = numbered(count.into());
+        }
         if let Some(real) = &mut real {
             if existing.is_none() {
                 cluster_fields::read_nodes(self, real, &node_names)?;
@@ -246,6 +253,7 @@ impl File {
             target,
             config,
             like: None,
+            database: None,
             sim: SimSettings {
                 network,
                 client_latency: self
@@ -280,7 +288,7 @@ impl File {
             }
         }
         if let Some(terms) = &self.terms {
-            workload.set_like(terms);
+            workload.set_like(terms).map_err(|problem| source.problem(problem))?;
         }
         workload.prepare_for_faults();
         if !self.has("expect") {

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::{Aspect, Clients, Expectation, ModeledSystem, NeedsRegisters, Schedule, name, objects};
+use super::{
+    Aspect, Clients, Expectation, ModeledSystem, NeedsRegisters, Schedule, SimulatedDatabase, name,
+};
 use crate::cluster::own_server::OwnServer;
 use crate::databases::live::{Existing, RealCluster};
-use crate::model::generator::Writers;
-use crate::model::nemesis::{FaultKind, FaultSchedule};
-use crate::model::promise::{Hazards, Promise, Survived, promise, survived};
+use crate::model::nemesis::FaultSchedule;
+use crate::model::promise::{Survived, survived};
 use crate::model::protocol::{Configuration, Object};
 use crate::support::time::Nanos;
 use crate::worlds::live::{LiveSettings, LiveSpec};
 use crate::worlds::program::Program;
-use crate::worlds::scheduler::{Script, ScriptLine};
+use crate::worlds::scheduler::Script;
 use crate::worlds::sim::SimSettings;
 use crate::worlds::{Target, WorldKind};
 
@@ -30,6 +31,8 @@ pub struct RunSpec {
     pub config: Configuration,
     /// The database that a simulated cluster models, if any.
     pub like: Option<ModeledSystem>,
+    /// The settings of that database, for which the released type has no room.
+    pub database: Option<SimulatedDatabase>,
     pub node_names: Vec<String>,
 
     // Where it runs.
@@ -37,7 +40,7 @@ pub struct RunSpec {
     pub sim: SimSettings,
     pub live: LiveSettings,
 
-    // The load and the faults.
+    // The load and the faults. To know which faults there are, use `faults()`.
     pub clients: Clients,
     pub nemesis: Vec<FaultSchedule>,
     /// Whether faults of different kinds may be active at once on a cluster that already runs; `None` for the default.
@@ -85,13 +88,6 @@ impl RunSpec {
         self.target.is_program() || self.is_described()
     }
 
-    pub(crate) fn has_fault(&self, kind: &FaultKind) -> bool {
-        self.nemesis.iter().any(|fault| fault.kind == kind)
-            || self
-                .runbook()
-                .is_some_and(|runbook| runbook.faults().any(|fault| fault.kind == kind))
-    }
-
     /// The part that a world of processes needs. `world` only matters for Quorate's own nodes.
     pub(crate) fn for_world(&self, world: WorldKind) -> LiveSpec<'_> {
         LiveSpec {
@@ -103,32 +99,6 @@ impl RunSpec {
             settings: &self.sim,
             live: self.live,
             slot: None,
-        }
-    }
-
-    /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
-    pub fn promise(&self) -> Promise {
-        objects::promise(&self.clients, self.promise_of_store())
-    }
-
-    pub(super) fn promise_of_store(&self) -> Promise {
-        self.after_events(self.promise_of_settings())
-    }
-
-    pub(super) fn promise_of_settings(&self) -> Promise {
-        match &self.target {
-            Target::Installed(system) | Target::Existing(Existing { real: system, .. }) => {
-                self.promise_of_system(system)
-            }
-            Target::Program(program) => program.promise(),
-            Target::Simulated => {
-                let promise = promise(&self.config, self.hazards());
-                let remedy = self.like.as_ref().map(|like| like.remedies.to_string());
-                let remedy = remedy.filter(|_| self.config.levels.is_none());
-                let differences = self.like.as_ref().map(|like| like.differences);
-                let promise = differences.unwrap_or_default().apply(promise);
-                Promise { remedy: remedy.unwrap_or(promise.remedy), ..promise }
-            }
         }
     }
 
@@ -153,38 +123,5 @@ impl RunSpec {
             Object::Register => Ok(()),
             object => Err(NeedsRegisters { what: what.to_owned(), object: object.name() }),
         }
-    }
-
-    /// The hazards that a real system is started for. Disks can only fill up if each node has its own, as for power
-    /// failures.
-    pub fn hazards_to_prepare(&self) -> Hazards {
-        let (hazards, fills) =
-            (self.hazards(), self.nemesis.iter().any(|it| *it.kind == FaultKind::FULL_DISKS));
-        Hazards {
-            lost_unsynced: hazards.lost_unsynced || fills || self.has_power_failure_in_runbook(),
-            ..hazards
-        }
-    }
-
-    /// The hazards in this workload that affect what is guaranteed.
-    pub fn hazards(&self) -> Hazards {
-        let many_writers = self.clients.registers.writers == Writers::All;
-        let object = self.clients.registers.object;
-        let lost_unsynced = self.like.as_ref().is_some_and(|like| like.differences.buffers_writes)
-            || self.kills_buffers();
-        let mut hazards = Hazards { lost_unsynced, many_writers, object, ..Hazards::default() };
-        for line in self.script.iter().flat_map(Script::lines) {
-            match line {
-                ScriptLine::Crash { lose_unsynced, .. } => hazards.lost_unsynced |= lose_unsynced,
-                ScriptLine::Wipe(_) => hazards.wiped = true,
-                ScriptLine::SetClock { .. } => hazards.clock_skew = true,
-                _ => {}
-            }
-        }
-        hazards.clock_skew |= self.runbook().is_some_and(|runbook| runbook.largest_skew() > 0);
-        for fault in &self.nemesis {
-            (fault.kind.endangers)(&mut hazards, fault.value);
-        }
-        hazards
     }
 }

@@ -41,6 +41,12 @@ impl File {
         self.place(name).is_some()
     }
 
+    /// Whether the workload has a nemesis or a runbook.
+    #[doc(hidden)]
+    pub fn has_faults(&self) -> bool {
+        !self.nemesis.is_empty() || self.has("runbook")
+    }
+
     /// Whether the workload has a script or a runbook.
     pub fn has_script(&self) -> bool {
         self.first(["script", "runbook"]).is_some()

@@ -140,7 +140,7 @@ pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str
                 .filter(|group| group.workload_index == workload_index && group.is_failure)
                 .map(|group| reproduction(workloads, group))
                 .collect();
-            Document::new(&headline, &workload.caveats(None))
+            Document::new(&headline, &workload.caveats())
                 .with_body(&failures.join("\n"))
                 .test_case(("torture", &workload.name), 0.0, &headline.text)
         });

@@ -34,9 +34,7 @@ pub fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&str]) -
         entry(&mut out, "failover", text);
     }
     match &workload.like {
-        Some(like)
-            if workload.config.levels.is_none() && promise.remedy == like.remedies.to_string() =>
-        {
+        Some(like) if workload.config.levels.is_none() && !workload.is_weakened_by_events() => {
             let changes = like.remedies.changes.iter().map(|remedy| format!("{remedy}."));
             for (place, remedy) in changes.chain(like.remedies.limit.clone()).enumerate() {
                 entry(&mut out, if place == 0 { "remedy" } else { "" }, &remedy);

@@ -7,6 +7,7 @@ use quorate_engine::campaigns::recommend::{
 };
 use quorate_engine::databases::settings::{Assumption, is_assumption};
 use quorate_engine::explain::{self, Requirement, Unmet};
+use quorate_engine::guarantee::RequiredModel;
 use quorate_engine::model::topology::Domain;
 use quorate_engine::support::escape::shell_word;
 use quorate_engine::support::time::{Nanos, show_duration};
@@ -29,6 +30,8 @@ pub struct Background {
     pub nemesis: Vec<String>,
     /// Whether the loss of a rack must be survived.
     pub loses_rack: bool,
+    /// The consistency model as it was asked for.
+    pub model: Option<RequiredModel>,
 }
 
 /// The requirements that only a simulation can check, in words.
@@ -136,8 +139,10 @@ impl RecommendationReport<'_> {
         let zones = [(Domain::Rack, background.loses_rack), (Domain::Region, data_centre)];
         let zones =
             zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain)).collect();
-        let theory =
-            required(&explain::Requirements::new(Some(condition), durability, failures, zones));
+        let model = background.model.or(Some(RequiredModel::Condition(condition)));
+        let theory = required(
+            &explain::Requirements::new(None, durability, failures, zones).with_model(model),
+        );
         let goal = format!("fastest for {} reads", percent_as_option(reads));
         [theory, measured_requirements(self.requirements), vec![goal]].concat().join(", ")
     }
@@ -273,6 +278,9 @@ fn instead(
             count => format!("no more than {count} of the nodes may fail"),
         },
         Missed::DataCentre => "losing a data centre stops operations".to_owned(),
+        Missed::Latency | Missed::Staleness if candidate.untimed().is_some() => {
+            format!("its {} is not modelled", missed.name())
+        }
         Missed::Latency => {
             format!(
                 "reads take {} ms, writes {} ms",

@@ -54,7 +54,7 @@ pub fn judged(
     traffic: Traffic,
     result: &Judged,
 ) -> String {
-    let caveats = &caveats_of_run((workload, None), &Timing::default(), result, None);
+    let caveats = &caveats_of_run(workload, &Timing::default(), result, None);
     let shown = RunText { caveats, grounds: None, world: None, levels: "", is_detailed: true };
     judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, shown)
 }

@@ -1,13 +1,19 @@
 //! Ranks the rows of a comparison, in the [order that `recommend` has, too](crate::campaigns::ranking).
 
+use std::sync::Arc;
+
 use quorate_checker::Anomaly;
 
 use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
 use crate::campaigns::ranking::{self, Entry, Safety};
 use crate::campaigns::recommend::Missed;
-use crate::explain::{Requirement, Requirements};
+use crate::cluster::Deployment;
+use crate::guarantee::{
+    Cause, Consistency, Failure, Guaranteed, Question, Requirement, Requirements,
+};
 use crate::model::promise::{Condition, Survived, keeps_acknowledged};
 use crate::model::protocol::{Configuration, Object};
+use crate::model::topology::Domain;
 use crate::runs::judge::Judgement;
 use crate::support::sort::StableSort as _;
 use crate::support::statistics::Estimate;
@@ -103,6 +109,11 @@ impl Row {
 
     /// How many arbitrary nodes may fail without stopping reads or writes, by the rule of its system if it has one.
     pub fn failures(&self) -> u16 {
+        if let Some((reads, writes)) =
+            self.answer.as_ref().map(|answer| answer.tolerance.survived())
+        {
+            return reads.min(writes) as u16;
+        }
         let workload = &self.workload;
         let survived = match workload.real() {
             Some(real) => {
@@ -128,71 +139,103 @@ impl Row {
         workload.config.n > 1 && keeps == Some(false)
     }
 
-    /// What holds for it with this guarantee, and why it misses requirements. A database gets the answer of `explain`.
+    /// What holds for it if its runs are tested for `condition`, and why it misses requirements.
     fn judged(
         &self,
         condition: Condition,
         required: &Requirements,
     ) -> (Safety, Vec<(Missed, String)>) {
-        let config = &self.workload.config;
-        // A log or a queue has other names for its guarantees.
-        let is_enough = |wanted| condition.implies(wanted) || self.is_strongest(condition);
-        if let Some(answer) = &self.answer {
-            let mut answer = crate::explain::Answer::clone(answer);
-            // A real cluster may guarantee more because nothing replaces its primary, but the failures that it survives rest on that.
-            let is_real = self.workload.target.is_database();
-            let is_weaker = is_real && answer.guarantee.promise.condition < condition;
-            if is_real && !is_weaker {
-                answer.guarantee.promise.condition = condition;
-            }
-            let mut unmet = required.unmet(&answer);
-            for weak in unmet
-                .iter_mut()
-                .filter(|it| is_weaker && it.requirement == Requirement::Consistency)
-            {
-                weak.why = format!("in a deployment with failovers, {}", weak.why);
-            }
-            let is_register = self.workload.clients.registers.object == Object::Register;
-            unmet.retain(|it| {
-                is_register
-                    || it.requirement != Requirement::Consistency
-                    || !self.is_strongest(condition)
-            });
-            return (
-                Safety::of(&answer),
-                unmet.into_iter().map(|it| (it.requirement.into(), it.why)).collect(),
-            );
+        let (mut safety, mut guaranteed) = match self.answer.as_deref() {
+            Some(answer) => (Safety::of(answer), answer.guaranteed()),
+            None => self.by_counts(condition),
+        };
+        // A real cluster may guarantee more because nothing replaces its primary, but the failures that it survives rest on that.
+        let is_real = self.workload.target.is_database();
+        let needs_failovers = is_real && safety.condition < condition;
+        if is_real && !needs_failovers {
+            safety.condition = condition;
+            guaranteed.consistency.condition = condition;
         }
+        // A log or a queue has other names for its guarantees.
+        if self.workload.clients.registers.object != Object::Register
+            && self.is_strongest(condition)
+        {
+            guaranteed.consistency = Consistency::of(Condition::Linearizable);
+        }
+        let reason = |(requirement, cause): (Requirement, Cause)| {
+            let start = if needs_failovers && requirement == Requirement::Consistency {
+                "in a deployment with failovers, "
+            } else {
+                ""
+            };
+            (requirement.into(), format!("{start}{cause}"))
+        };
+        (safety, required.check(&guaranteed).into_iter().map(reason).collect())
+    }
+
+    /// Without the rule of a database, its quorums or else its majorities count.
+    fn by_counts(&self, condition: Condition) -> (Safety, Guaranteed) {
+        let config = &self.workload.config;
         let is_counted = !self.workload.target.is_database()
             && super::is_counted(config)
             && config.system.is_none();
         let copies = usize::from(if is_counted { config.w } else { config.n / 2 + 1 });
         let is_durable = copies > 1 && !self.loses_writes() && condition > Condition::WrittenValues;
         let failures = self.failures();
-        let weaker = |wanted: Condition| condition.shortfall(wanted);
-        let reasons = [
-            (Missed::Consistency, required.condition.filter(|it| !is_enough(*it)).map(weaker)),
-            (
-                Missed::Durability,
-                (required.durability && !is_durable)
-                    .then(|| "it can lose acknowledged writes".to_owned()),
+        let survived = usize::from(failures);
+        let mut availability = vec![(
+            Failure::Nodes(survived + 1),
+            Cause::TooFewNodes { reads: survived, writes: survived },
+        )];
+        availability.extend(
+            [Domain::Rack, Domain::Region]
+                .map(|domain| (Failure::Zone(domain), Cause::TooFewZones(domain, None))),
+        );
+        let guaranteed = Guaranteed {
+            consistency: Consistency::of(condition),
+            durability: Vec::from_iter(
+                (!is_durable).then_some((Failure::Assumed, Cause::TooFewCopies)),
             ),
-            (
-                Missed::Failures,
-                (failures < required.failures).then(|| {
-                    format!("losing {} stops it", counted(u64::from(failures) + 1, "node"))
-                }),
-            ),
-            (
-                Missed::DataCentre,
-                required.zones.first().map(|zone| format!("no {}s are known", zone.name())),
-            ),
-        ];
-        let reasons = reasons.into_iter().filter_map(|(missed, why)| Some((missed, why?)));
+            availability,
+        };
         (
             Safety { condition, is_durable, copies, is_synced: true, failures, is_fresh: true },
-            reasons.collect(),
+            guaranteed,
         )
+    }
+
+    /// Adds what `explain` says about its cluster.
+    pub fn explained(
+        mut self,
+        deployment: &Deployment,
+        question: &Question,
+    ) -> Result<Self, String> {
+        let mut dataset = deployment.only_dataset()?;
+        if let Some(real) = self.workload.real() {
+            // Quorate's clients share one clock, but those of an application do not, unless the user says so.
+            dataset
+                .settings
+                .retain(|(name, _)| name != "timestamps" || real.spec().setting(name).is_some());
+        }
+        let answer =
+            deployment.answer(&dataset, &deployment.config(&dataset)?.choice()?, question)?;
+        self.assumptions.clone_from(&answer.guarantee.assumptions);
+        self.answer = Some(Arc::new(answer));
+        Ok(self)
+    }
+
+    /// Notes it if the simulator lacks something that its figures depend on.
+    pub fn note_omissions(&mut self, scenarios: &[Scenario]) {
+        let Some(database) = &self.workload.database else { return };
+        let stops_nodes = scenarios
+            .iter()
+            .any(|scenario| [Scenario::Partitioned, Scenario::NodeDown].contains(scenario));
+        let is_stopped =
+            self.answer.as_ref().is_some_and(|answer| !answer.tolerance.now().is_whole());
+        let stopped = is_stopped.then_some(
+            "operations fail on these nodes, but the simulator has a live node for each replica",
+        );
+        self.untimed = stopped.or(database.choice().untimed(stops_nodes));
     }
 
     /// Whether no guarantee for its objects is stronger.
@@ -210,7 +253,9 @@ impl Row {
 fn too_stale(row: &Row, point: &Point, most: f64) -> Option<String> {
     let seen = &point.measured.all;
     let share = Estimate::share(seen.ages.count(), seen.reads.count());
-    if point.scenario != Scenario::Healthy || seen.stale().is_none() || !row.has_writes() {
+    if row.untimed.is_some() {
+        Some("its stale reads are not modelled".to_owned())
+    } else if point.scenario != Scenario::Healthy || seen.stale().is_none() || !row.has_writes() {
         Some(
             "its stale reads are only known from a load with writes under the condition healthy"
                 .to_owned(),
@@ -232,12 +277,7 @@ impl Benchmark {
                 .map_or(row.workload.config.n, |it| it.guarantee.config.replicas.total())
         };
         let failures = self.rows.iter().any(|row| replicas(row) > 2).into();
-        Requirements {
-            condition: Some(Condition::Linearizable),
-            durability: true,
-            failures,
-            zones: Vec::new(),
-        }
+        Requirements::new(Some(Condition::Linearizable), true, failures, Vec::new())
     }
 
     pub fn requirements(&self) -> Requirements {
@@ -309,7 +349,9 @@ impl Results {
         let first = *self.of(place, *plan.scenarios.first()?).first()?;
         let stale = first.measured.all.stale().map_or(0.0, |stale| stale.value);
         safety.is_fresh = stale == 0.0;
-        if plan.objective.is_some() && capacity == 0.0 {
+        if plan.objective.is_some() && row.untimed.is_some() {
+            reasons.push((Missed::Latency, "its latency is not modelled".to_owned()));
+        } else if plan.objective.is_some() && capacity == 0.0 {
             reasons.push((Missed::Latency, "it is not within the limit on latency".to_owned()));
         }
         let limit =

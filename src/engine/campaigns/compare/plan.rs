@@ -44,7 +44,7 @@ pub struct Row {
     pub label: Option<String>,
     /// The size of a simulated database, in its own terms, such as `RF 3`.
     pub size: Option<String>,
-    /// What the guarantee of a simulated database takes for granted.
+    /// What the guarantee takes for granted.
     pub assumptions: Vec<Assumption>,
     /// The zone whose nodes get all operations; `None` for all nodes.
     pub clients_in: Option<Zone>,

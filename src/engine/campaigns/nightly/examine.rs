@@ -189,8 +189,12 @@ pub(super) fn of_simulated_run(
     let shrunk = shrunk.or_else(|| shrink_to_script(&variant, seed, anomaly, &mut |_| {}, cancel));
     // The row of a reproduction, and its finding, if it fails.
     let observed = |workload: RunSpec| {
-        let expecting =
-            RunSpec { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
+        let expecting = RunSpec {
+            expect: without_bug(base),
+            like: base.like.clone(),
+            database: base.database.clone(),
+            ..workload.clone()
+        };
         let (row, evidence) = simulated(&expecting, seed, cancel);
         let failure = row.is_failure().then_some(Failure { workload, seed, evidence })?;
         Some((Observed::new(base, trial, (&row, anomaly), failure), row))

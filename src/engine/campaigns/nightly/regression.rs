@@ -415,7 +415,7 @@ impl Regressions {
             None => test.simulate(runs, cancel, watch),
         };
         let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
-        let mut caveats = test.workload.caveats(None);
+        let mut caveats = test.workload.caveats();
         all.caveats.add_to(&mut caveats);
         let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);

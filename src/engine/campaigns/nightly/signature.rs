@@ -10,7 +10,6 @@ use crate::model::nemesis::FaultKind;
 use crate::support::process::Crash;
 use crate::support::sort::StableSort as _;
 use crate::workloads::{RunSpec, slug};
-use crate::worlds::scheduler::{Script, ScriptLine};
 
 /// The number of words of an error message that identify it.
 const WORDS_MAX: usize = 6;
@@ -119,13 +118,11 @@ impl Signature {
 
 /// The names of the faults of a workload that change the state of a node.
 pub(super) fn state_faults(workload: &RunSpec) -> BTreeSet<String> {
-    let of_script = workload.script.iter().flat_map(Script::lines).filter_map(|line| match line {
-        ScriptLine::Crash { .. } => Some(&FaultKind::CRASH),
-        ScriptLine::Wipe(_) => Some(&FaultKind::WIPE),
-        ScriptLine::SetClock { .. } => Some(&FaultKind::CLOCK_SKEW),
-        _ => None,
-    });
-    let kinds = workload.nemesis.iter().map(|fault| fault.kind).chain(of_script);
+    // Users have accepted findings of runbooks under identifiers without these names.
+    let kinds = workload
+        .faults()
+        .filter(|fault| fault.source != crate::workloads::FaultSource::Runbook)
+        .map(|fault| fault.kind);
     kinds.filter(|kind| kind.changes_state).map(|kind| kind.name.to_owned()).collect()
 }
 

@@ -15,6 +15,7 @@
 mod counterexample;
 mod explore;
 mod fingerprint;
+mod headline;
 mod operations;
 mod state;
 
@@ -23,12 +24,13 @@ use std::collections::BTreeSet;
 use quorate_checker::{Assessment, Gap};
 
 use crate::model::client::Action;
-use crate::model::promise::{Hazards, Promise, promise};
+use crate::model::promise::{Hazards, Promise};
 use crate::model::protocol::{NodeId, Object, Value};
-use crate::workloads::RunSpec;
+use crate::workloads::{Lifecycle, RunSpec};
 
 pub use counterexample::Counterexample;
 pub use explore::prove;
+pub use headline::headline;
 
 /// What to explore.
 #[derive(Debug, Clone)]
@@ -179,8 +181,12 @@ impl ExplorationPlan {
             client('w', number, &|nth| Action::Write(Value::from(number * ops + nth + 1)))
         };
         let reader = |number: u32| client('r', number, &|_| Action::Read);
+        // An exploration has the replicas of one key, and chooses all steps itself.
+        let config = workload.at_start(&workload.config).into_owned();
+        let mut workload = RunSpec { config, lifecycle: Lifecycle::default(), ..workload.clone() };
+        workload.node_names.truncate(workload.config.n.into());
         Self {
-            workload: workload.clone(),
+            workload,
             clients: (0..writers).map(writer).chain((0..readers).map(reader)).collect(),
             bounds,
             reductions: Reductions::ALL,
@@ -189,13 +195,17 @@ impl ExplorationPlan {
 
     /// What the cluster guarantees within the bounds.
     pub fn promise(&self) -> Promise {
-        promise(&self.workload.config, self.hazards())
+        self.workload.promise_under(self.hazards())
     }
 
     /// What the cluster guarantees if the faults of the workload occur, too.
     pub fn promise_under_all_faults(&self) -> Promise {
+        self.promise_under(self.workload.hazards())
+    }
+
+    fn promise_under(&self, faults: Hazards) -> Promise {
         let Hazards { many_writers, object, .. } = self.hazards();
-        promise(&self.workload.config, Hazards { many_writers, object, ..self.workload.hazards() })
+        self.workload.promise_under(Hazards { many_writers, object, ..faults })
     }
 
     fn hazards(&self) -> Hazards {

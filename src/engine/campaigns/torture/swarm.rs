@@ -191,10 +191,13 @@ fn draw_permanent_faults(workload: &mut RunSpec, rng: &mut Rng) {
 /// The faults of the workload, and all others that do not weaken its guarantee.
 pub(super) fn possible(workload: &RunSpec) -> Vec<FaultSchedule> {
     let mut possible = workload.nemesis.clone();
-    let promised = |hazards| {
+    let promised = |hazards: crate::model::promise::Hazards| {
         let within = data_centre_guarantees(&workload.config, hazards);
         let within: Vec<_> = within.iter().map(|one| one.condition).collect();
-        (promise(&workload.config, hazards).condition, within)
+        // Clock skew may leave the consistency as it is, and still lose writes.
+        let loses = workload.expect == Expectation::DURABLE
+            && (hazards.wiped || workload.config.loses_to_clocks(hazards.clock_skew));
+        (promise(&workload.config, hazards).condition, within, loses)
     };
     let hazards = workload.hazards();
     let is_added =

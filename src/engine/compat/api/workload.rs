@@ -117,6 +117,7 @@ impl Workload {
             overlap,
             max_downtime,
             lifecycle: _,
+            database: _,
         } = spec;
         let system = target
             .real()
@@ -192,6 +193,7 @@ impl Workload {
             expect,
             max_downtime,
             lifecycle: Lifecycle::default(),
+            database: None,
         }
     }
 }

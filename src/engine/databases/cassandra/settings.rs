@@ -6,11 +6,15 @@ use crate::compat::release::Release;
 use crate::compat::release::before_0_2;
 use crate::databases::settings::behaviour::{Behaviour, Growth, spread};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{
+    Bearing, EVERYWHERE, NotModelled, ONLY_IN_MODELS, Used, WithoutBearing, untimed_if,
+};
 use crate::databases::settings::{CLOCKS, DatabaseSettings, Model, NO_WRITE_BACK};
 use crate::model::protocol::Level;
 use crate::model::protocol::Protocol;
 use crate::model::quorum::{Formula, NodeSet, Zone};
 use crate::model::topology::{Domain, Replicas, Rules, Spread, Topology};
+use crate::model::uses::Uses;
 
 const READ: DatabaseSetting = DatabaseSetting::word(
     "read",
@@ -92,6 +96,16 @@ pub(super) static CASSANDRA: System = System {
     title: "Cassandra",
     size: Size::ReplicationFactor,
     settings: &[READ, WRITE, READ_REPAIR, SYNC, DURABLE, GC_GRACE, HINT_WINDOW, TIMESTAMPS],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (WRITE.option, uses_of_write),
+        (READ_REPAIR.option, |_| EVERYWHERE),
+        (SYNC.option, |_| EVERYWHERE),
+        (DURABLE.option, |_| ONLY_IN_MODELS),
+        (GC_GRACE.option, |_| [Used, Used, WithoutBearing, Used]),
+        (HINT_WINDOW.option, uses_of_hints),
+        (TIMESTAMPS.option, |_| EVERYWHERE),
+    ],
     translate,
     behaviour: BEHAVIOUR,
 };
@@ -101,6 +115,15 @@ pub(super) static SCYLLA: System = System {
     title: "Scylla",
     size: Size::ReplicationFactor,
     settings: &[READ, WRITE, SCYLLA_SYNC, DURABLE, GC_GRACE, HINT_WINDOW, TIMESTAMPS],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (WRITE.option, uses_of_write),
+        (SCYLLA_SYNC.option, |_| EVERYWHERE),
+        (DURABLE.option, |_| ONLY_IN_MODELS),
+        (GC_GRACE.option, |_| [Used, Used, WithoutBearing, Used]),
+        (HINT_WINDOW.option, uses_of_hints),
+        (TIMESTAMPS.option, |_| EVERYWHERE),
+    ],
     translate: |choice| match choice.word(&READ) {
         "EACH_QUORUM" => {
             Err("EACH_QUORUM is only for writes; expected QUORUM or another level for reads"
@@ -149,6 +172,29 @@ const BEHAVIOUR: Behaviour = Behaviour {
     refuses_step: mixes_transactions,
     ..Behaviour::BASE
 };
+
+fn uses_of_write(choice: &DatabaseSettings<'_>) -> Uses {
+    match [&READ, &WRITE].map(|level| choice.word(level).ends_with("SERIAL")) {
+        [true, false] => untimed_if(
+            choice.replicas.centres().len() < 2,
+            "beside SERIAL reads, a simulated write waits for a quorum",
+        ),
+        [reads, writes] => untimed_if(
+            writes && !reads,
+            "beside plain reads, a simulated transaction is one write at a quorum",
+        ),
+    }
+}
+
+fn uses_of_hints(choice: &DatabaseSettings<'_>) -> Uses {
+    let has_hints = upkeep::milliseconds(choice.word(&HINT_WINDOW)) != Some(0);
+    let simulation = if has_hints {
+        NotModelled(Bearing::Recovery, "the simulator has no hints")
+    } else {
+        WithoutBearing
+    };
+    [Used, simulation, WithoutBearing, Used]
+}
 
 fn mixes_transactions(
     from: &DatabaseSettings<'_>,

@@ -5,6 +5,9 @@ use crate::databases::settings::behaviour::{
     Behaviour, Given, Growth, ModeSettings, given, spread,
 };
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{
+    Bearing, EVERYWHERE, NOT_APPLIED, NotModelled, Used, WithoutBearing, only_in_rule,
+};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, led_from_outside};
 use crate::model::promise::Condition;
 use crate::model::quorum::Formula;
@@ -41,6 +44,18 @@ pub(super) static CEPH: System = System {
     title: "Ceph",
     size: Size::ReplicationFactor,
     settings: &[MIN_SIZE, DATA_CHUNKS, DOMAIN],
+    uses: &[
+        (MIN_SIZE.option, |_| EVERYWHERE),
+        (DATA_CHUNKS.option, |_| {
+            [
+                Used,
+                NotModelled(Bearing::Latency, "each simulated replica has the whole object"),
+                WithoutBearing,
+                NOT_APPLIED,
+            ]
+        }),
+        (DOMAIN.option, |_| only_in_rule("each simulated replica fails by itself")),
+    ],
     translate,
     behaviour: Behaviour {
         rule,

@@ -7,6 +7,7 @@ pub(super) static CHUBBY: System = system(
     "chubby",
     "Chubby",
     &[],
+    &[],
     |choice| Ok(log(choice, "lease")),
     "Burrows, \"The Chubby lock service\", 2006",
 );

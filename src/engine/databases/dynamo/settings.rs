@@ -2,6 +2,9 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, spread};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{
+    Bearing, NOT_APPLIED, NotModelled, ONLY_IN_MODELS, Used, only_in_rule,
+};
 use crate::databases::settings::{Assumption, CLOCKS, DatabaseSettings, Model, Weaker};
 use crate::model::protocol::Protocol;
 use crate::model::protocol::promise::Condition;
@@ -78,6 +81,26 @@ pub(super) static RIAK: System = System {
     title: "Riak",
     size: Size::ReplicationFactor,
     settings: &[READ, WRITE, PR, PW, ALLOW_MULT, BITCASK, DW, NODE_CONFIRMS],
+    uses: &[
+        (READ.option, |_| ONLY_IN_MODELS),
+        (WRITE.option, |_| ONLY_IN_MODELS),
+        (PR.option, |_| ONLY_IN_MODELS),
+        (PW.option, |_| ONLY_IN_MODELS),
+        (ALLOW_MULT.option, |_| {
+            [
+                Used,
+                NotModelled(
+                    Bearing::Availability,
+                    "with siblings, no simulated node stands in for a replica",
+                ),
+                Used,
+                NOT_APPLIED,
+            ]
+        }),
+        (BITCASK.option, |_| ONLY_IN_MODELS),
+        (DW.option, |_| ONLY_IN_MODELS),
+        (NODE_CONFIRMS.option, |_| only_in_rule("a simulated write only waits for w, dw and pw")),
+    ],
     translate: |choice| sloppy(choice, choice.word(&BITCASK) == "o_sync"),
     behaviour: Behaviour {
         rule: riak_rule,
@@ -93,7 +116,15 @@ Assumption::new("repair", "delete_mode is `keep`; otherwise tombstones go after 
         warns: |choice, topology| {
             let text = "with as many nodes as replicas, some keys have two primaries on the same node; \
                         Riak needs target_n_val nodes to keep them distinct";
-            Vec::from_iter(shares_primaries(choice, topology).then(|| text.to_owned()))
+            let durable = choice.count(&DW);
+            let is_overruled = choice.quorum(&WRITE).is_ok_and(|w| w < durable);
+            let overruled = is_overruled
+                .then(|| format!("a write waits for dw={durable} nodes, although w is less"));
+            shares_primaries(choice, topology)
+                .then(|| text.to_owned())
+                .into_iter()
+                .chain(overruled)
+                .collect()
         },
         source: "Riak KV documentation, \"Replication properties\"",
         size_names: &["n_val"],
@@ -108,6 +139,21 @@ pub(super) static DYNAMO: System = System {
     title: "Dynamo",
     size: Size::ReplicationFactor,
     settings: &[READ, WRITE, ALLOW_MULT],
+    uses: &[
+        (READ.option, |_| ONLY_IN_MODELS),
+        (WRITE.option, |_| ONLY_IN_MODELS),
+        (ALLOW_MULT.option, |_| {
+            [
+                Used,
+                NotModelled(
+                    Bearing::Availability,
+                    "with siblings, no simulated node stands in for a replica",
+                ),
+                Used,
+                NOT_APPLIED,
+            ]
+        }),
+    ],
     translate: |choice| sloppy(choice, true),
     behaviour: Behaviour {
         rule: |choice, replicas| with_fallbacks(choice, replicas, usize::from),
@@ -123,6 +169,11 @@ pub(super) static VOLDEMORT: System = System {
         replies("read", "required-reads=", "how many replicas answer a read"),
         replies("write", "required-writes=", "how many replicas acknowledge a write"),
         BDB,
+    ],
+    uses: &[
+        (READ.option, |_| ONLY_IN_MODELS),
+        (WRITE.option, |_| ONLY_IN_MODELS),
+        (BDB.option, |_| ONLY_IN_MODELS),
     ],
     translate: |choice| siblings(choice, (0, 0), choice.is_on(&BDB), &[]),
     behaviour: Behaviour {

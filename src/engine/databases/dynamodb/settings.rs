@@ -1,12 +1,14 @@
 //! The settings of DynamoDB, whose leader orders all writes in a replicated log.
 
 use crate::databases::settings::logs::{READ, log, reads, system};
+use crate::databases::settings::uses::ONLY_IN_MODELS;
 use crate::databases::settings::{System, Value};
 
 pub(super) static DYNAMODB: System = system(
     "dynamodb",
     "DynamoDB",
     &[reads(&["eventual", "consistent"], |_| Value::Word("eventual"))],
+    &[(READ.option, |_| ONLY_IN_MODELS)],
     |choice| {
         let reads = if choice.word(&READ) == "consistent" { "lease" } else { "any" };
         Ok(log(choice, reads).switching(reads == "any"))

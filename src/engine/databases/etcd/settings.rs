@@ -2,12 +2,14 @@
 
 use crate::databases::settings::behaviour::ModeSettings;
 use crate::databases::settings::logs::{READ, reads, system, waiting};
+use crate::databases::settings::uses::EVERYWHERE;
 use crate::databases::settings::{System, Value};
 
 pub(super) static ETCD: System = system(
     "etcd",
     "etcd",
     &[reads(&["serializable", "linearizable"], |_| Value::Word("linearizable"))],
+    &[(READ.option, |_| EVERYWHERE)],
     |choice| {
         let is_serializable = choice.word(&READ) == "serializable";
         Ok(waiting(choice).switching(is_serializable))

@@ -2,6 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Meaning, ModeSettings, word};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, only_in_rule};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model};
 use crate::model::promise::Condition;
 use crate::model::protocol::Protocol;
@@ -34,6 +35,13 @@ pub(super) static GALERA: System = System {
     title: "Galera",
     size: Size::Nodes,
     settings: &[READ, FLUSH, DIRTY_READS],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (FLUSH.option, |_| ONLY_IN_MODELS),
+        (DIRTY_READS.option, |_| {
+            only_in_rule("a simulated node answers such reads with or without a quorum")
+        }),
+    ],
     translate,
     behaviour: Behaviour {
         rule,

@@ -2,6 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, ModeSettings};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{Bearing, EVERYWHERE, NotModelled, Used, WithoutBearing};
 use crate::databases::settings::{DatabaseSettings, Model, majority};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Protocol;
@@ -30,6 +31,20 @@ pub(super) static GLUSTERFS: System = System {
     title: "GlusterFS",
     size: Size::ReplicationFactor,
     settings: &[QUORUM, FAVORITE_CHILD],
+    uses: &[
+        (QUORUM.option, |_| EVERYWHERE),
+        (FAVORITE_CHILD.option, |_| {
+            [
+                Used,
+                NotModelled(
+                    Bearing::Recovery,
+                    "after a simulated split brain, the highest version wins",
+                ),
+                WithoutBearing,
+                Used,
+            ]
+        }),
+    ],
     translate,
     behaviour: Behaviour {
         rule,

@@ -2,6 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Growth, ModeSettings};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, modelled_nodes};
 use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
@@ -32,6 +33,11 @@ pub(super) static HBASE: System = System {
     title: "HBase",
     size: Size::Nodes,
     settings: &[READ, HSYNC, DURABILITY],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (HSYNC.option, |_| ONLY_IN_MODELS),
+        (DURABILITY.option, |_| EVERYWHERE),
+    ],
     translate,
     behaviour: Behaviour {
         rule,

@@ -2,6 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Growth, ModeSettings, spread};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, Weaker, led_from_outside};
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Spread};
@@ -32,6 +33,11 @@ pub(super) static HDFS: System = System {
     title: "HDFS",
     size: Size::ReplicationFactor,
     settings: &[READ, MIN_REPLICATION, SYNC],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (MIN_REPLICATION.option, |_| ONLY_IN_MODELS),
+        (SYNC.option, |_| ONLY_IN_MODELS),
+    ],
     translate,
     behaviour: Behaviour {
         rule,

@@ -4,6 +4,9 @@ use crate::databases::settings::behaviour::{
     Behaviour, Growth, Meaning, ModeSettings, spread, word,
 };
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{
+    Bearing, EVERYWHERE, NotModelled, ONLY_IN_MODELS, Used, WithoutBearing, untimed_if,
+};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, led_from_outside};
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Spread, Topology};
@@ -46,6 +49,32 @@ pub(super) static KAFKA: System = System {
     title: "Kafka",
     size: Size::ReplicationFactor,
     settings: &[ACKS, MIN_INSYNC, UNCLEAN, FLUSH, FOLLOWER_FETCHING],
+    uses: &[
+        (ACKS.option, |choice| {
+            untimed_if(
+                choice.word(&ACKS) == "0",
+                "a simulated producer waits for the leader, as with acks=1",
+            )
+        }),
+        (MIN_INSYNC.option, |choice| {
+            if waits_for_all(choice) {
+                EVERYWHERE
+            } else {
+                [
+                    Used,
+                    NotModelled(
+                        Bearing::Recovery,
+                        "simulated consumers see new records however few replicas are in sync",
+                    ),
+                    WithoutBearing,
+                    Used,
+                ]
+            }
+        }),
+        (UNCLEAN.option, |_| EVERYWHERE),
+        (FLUSH.option, |_| ONLY_IN_MODELS),
+        (FOLLOWER_FETCHING.option, |_| EVERYWHERE),
+    ],
     translate,
     behaviour: Behaviour {
         rule,
@@ -54,7 +83,6 @@ pub(super) static KAFKA: System = System {
         places: |_, _| spread(Spread::Evenly),
         size_names: &["replication.factor", "default.replication.factor"],
         native,
-        untimed: &[("0", "a simulated producer waits for the leader, as with acks=1")],
         fixed: &[FOLLOWER_FETCHING.option],
         assumes: |_, topology| {
             let up = Assumption::new(

@@ -3,6 +3,7 @@
 use crate::cluster::Replication;
 use crate::databases::settings::behaviour::{Behaviour, Given, Meaning, everywhere, given};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, untimed_if};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, majority};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Protocol;
@@ -54,6 +55,18 @@ pub(super) static MONGODB: System = System {
     title: "MongoDB",
     size: Size::Nodes,
     settings: &[CONCERN, WRITE, PREFERENCE, JOURNALED, MAJORITY_JOURNALED],
+    uses: &[
+        (CONCERN.option, |_| EVERYWHERE),
+        (WRITE.option, |choice| {
+            untimed_if(
+                choice.of(&WRITE) == Value::Count(0),
+                "a simulated client waits for the primary, as with w=1",
+            )
+        }),
+        (PREFERENCE.option, |_| EVERYWHERE),
+        (JOURNALED.option, |_| EVERYWHERE),
+        (MAJORITY_JOURNALED.option, |_| ONLY_IN_MODELS),
+    ],
     translate,
     behaviour: Behaviour {
         rule,

@@ -2,6 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Meaning, ModeSettings, spread, word};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, untimed_if};
 use crate::databases::settings::{DatabaseSettings, Model, Weaker};
 use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
@@ -44,6 +45,17 @@ pub(super) static NATS: System = System {
     title: "NATS JetStream",
     size: Size::Nodes,
     settings: &[READ, WRITE, SYNC, STORAGE],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (WRITE.option, |choice| {
+            untimed_if(
+                choice.word(&WRITE) == "no-ack",
+                "a simulated publisher always waits for a reply",
+            )
+        }),
+        (SYNC.option, |_| EVERYWHERE),
+        (STORAGE.option, |_| ONLY_IN_MODELS),
+    ],
     translate,
     behaviour: Behaviour {
         rule,
@@ -51,7 +63,6 @@ pub(super) static NATS: System = System {
         places: |_, _| spread(Spread::Anywhere),
         size_names: &["num_replicas", "replicas"],
         native,
-        untimed: &[("no-ack", "a simulated publisher always waits for a reply")],
         fixed: &[STORAGE.option],
         cause: |_, replicas| {
             replicas

@@ -7,6 +7,7 @@ use crate::databases::settings::behaviour::{
     Assignments, Behaviour, Given, Growth, Meaning, ModeSettings, SettingChange, given, word,
 };
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, only_in_rule, untimed_if};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, ONE_SERVER, waiting_for};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Protocol;
@@ -62,6 +63,30 @@ pub(super) static POSTGRESQL: System = System {
     title: "PostgreSQL",
     size: Size::Nodes,
     settings: &[READ, COMMIT, STANDBYS, ANY_STANDBY, NO_FAILOVER, FSYNC, PATRONI],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (COMMIT.option, |choice| {
+            untimed_if(
+                choice.word(&COMMIT) == "remote_apply",
+                "a simulated standby takes no time to apply a commit",
+            )
+        }),
+        (STANDBYS.option, |_| ONLY_IN_MODELS),
+        (ANY_STANDBY.option, |_| ONLY_IN_MODELS),
+        (NO_FAILOVER.option, |choice| {
+            if choice.word(&READ) == "primary" {
+                ONLY_IN_MODELS
+            } else {
+                only_in_rule(
+                    "if replicas answer reads, the simulator replaces a primary that fails",
+                )
+            }
+        }),
+        (FSYNC.option, |_| ONLY_IN_MODELS),
+        (PATRONI.option, |_| {
+            only_in_rule("a simulated primary always waits for the same number of standbys")
+        }),
+    ],
     translate,
     behaviour: Behaviour {
         usual_names: &["pg", "pgsql", "psql"],
@@ -71,7 +96,6 @@ pub(super) static POSTGRESQL: System = System {
         native,
         complete,
         label,
-        untimed: &[("remote_apply", "a simulated standby takes no time to apply a commit")],
         fixed: &[NO_FAILOVER.option, FSYNC.option, PATRONI.option],
         without_default: &[ANY_STANDBY.option, NO_FAILOVER.option],
         of_clients: &[READ.option, ANY_STANDBY.option],

@@ -2,6 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, ModeSettings, spread};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::EVERYWHERE;
 use crate::databases::settings::{DatabaseSettings, Model};
 use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
@@ -27,6 +28,7 @@ pub(super) static RABBITMQ: System = System {
     title: "RabbitMQ",
     size: Size::Nodes,
     settings: &[QUEUE, DELIVERY_MODE],
+    uses: &[(QUEUE.option, |_| EVERYWHERE), (DELIVERY_MODE.option, |_| EVERYWHERE)],
     translate,
     behaviour: Behaviour {
         rule: |choice, replicas| {

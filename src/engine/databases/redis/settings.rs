@@ -4,6 +4,9 @@ use crate::databases::settings::behaviour::{
     Assignments, Behaviour, Growth, Meaning, ModeSettings, SettingChange,
 };
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{
+    EVERYWHERE, NOT_APPLIED, ONLY_IN_MODELS, Used, WithoutBearing, only_in_rule,
+};
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, ONE_SERVER, waiting_for};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Protocol;
@@ -74,6 +77,34 @@ pub(super) static REDIS: System = System {
     title: "Redis",
     size: Size::Nodes,
     settings: &[READ, WRITE, FSYNC, APPEND_ONLY, MIN_REPLICAS, QUORUM, NO_FAILOVER, STALE_DATA],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (WRITE.option, |_| EVERYWHERE),
+        (FSYNC.option, |_| ONLY_IN_MODELS),
+        (APPEND_ONLY.option, |_| ONLY_IN_MODELS),
+        (MIN_REPLICAS.option, |_| {
+            only_in_rule("a simulated primary takes writes however few replicas it has")
+        }),
+        (QUORUM.option, |choice| {
+            if choice.count(&QUORUM) > choice.n() / 2 + 1 {
+                only_in_rule("a majority of the simulated nodes replaces the primary")
+            } else {
+                [Used, WithoutBearing, WithoutBearing, NOT_APPLIED]
+            }
+        }),
+        (NO_FAILOVER.option, |choice| {
+            if choice.word(&READ) == "primary" {
+                ONLY_IN_MODELS
+            } else {
+                only_in_rule(
+                    "if replicas answer reads, the simulator replaces a primary that fails",
+                )
+            }
+        }),
+        (STALE_DATA.option, |_| {
+            only_in_rule("a simulated replica answers reads without a primary")
+        }),
+    ],
     translate,
     behaviour: Behaviour {
         usual_names: &["valkey"],

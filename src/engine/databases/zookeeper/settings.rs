@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::databases::settings::behaviour::{Behaviour, ModeSettings};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, only_in_rule};
 use crate::databases::settings::{DatabaseSettings, Model};
 use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
@@ -31,6 +32,13 @@ pub(super) static ZOOKEEPER: System = System {
     title: "ZooKeeper",
     size: Size::Nodes,
     settings: &[READ, READ_ONLY, FORCE_SYNC],
+    uses: &[
+        (READ.option, |_| EVERYWHERE),
+        (READ_ONLY.option, |_| {
+            only_in_rule("a simulated node answers such reads with or without a quorum")
+        }),
+        (FORCE_SYNC.option, |_| ONLY_IN_MODELS),
+    ],
     translate,
     behaviour: Behaviour {
         usual_names: &["zk"],

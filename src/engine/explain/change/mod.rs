@@ -78,7 +78,7 @@ impl Deployment {
         changes: &[(String, String)],
         question: &Question,
     ) -> Result<Change, String> {
-        let system = super::options::system(&self.system, None)?;
+        let system = System::find(&self.system, None)?;
         let mut change = self.planned(system, changes, question)?;
         let is_any = |actions: &[Action]| change.plan.iter().any(|it| actions.contains(&it.action));
         let [from, to] = [&change.before, &change.after].map(|it| &it.guarantee.config.replicas);

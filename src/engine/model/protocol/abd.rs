@@ -76,6 +76,13 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
     ],
     own: Settings::ALL,
     check: check_witnesses,
+    survived: |config| {
+        let mut survived = quorums_survive(config)?;
+        if queries_read_quorum(config) {
+            survived.writes = survived.writes.min(survived.reads);
+        }
+        Some(survived)
+    },
     weaknesses: |config| Weaknesses {
         queries: !queries_read_quorum(config),
         ..usual_weaknesses(config)

@@ -3,7 +3,7 @@
 
 use super::prelude::*;
 use super::versioned::{self, Goal, Versioning, store};
-use super::{Ring, Timestamps};
+use super::{Ring, Scale, Timestamps};
 
 words! {
     /// When a read with `write_back` stores its value before it returns.
@@ -27,6 +27,10 @@ settings! { lww, [
     gc_grace: Option<Nanos> = None;
     /// Whether an operator repairs all replicas at the end of a run, so that they converge without anti-entropy. Default: false.
     manual_repair: Option<bool> = None;
+    /// How R follows a change of the replication factor. Default: a majority stays a majority, and all replicas stay all.
+    pub(super) r_scale: Option<Scale> = None;
+    /// The same for W.
+    pub(super) w_scale: Option<Scale> = None;
 }
 
 impl Settings {

@@ -49,7 +49,7 @@ pub use machine::{Disk, Effect, Input, LogStatus, NodeContext, RecordId, Timer};
 pub use message::{ClientReply, ClientRequest, Object, Request, RequestId};
 pub use mutant::{Mutant, MutantClass};
 pub use registry::{Message, Node, Protocol, ProtocolInfo, ProtocolSettings, Record};
-pub(crate) use ring::Ring;
+pub(crate) use ring::{Ring, Scale};
 pub use set::NodeSet;
 pub use setting::find_by_name;
 pub(crate) use setting::names;

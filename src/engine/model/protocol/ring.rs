@@ -1,6 +1,66 @@
 //! Which nodes hold the replicas of a register, while an operator changes the members and the replication factor.
 
+use super::setting::words;
 use super::{Configuration, Key, NodeId, NodeSet, Protocol};
+
+words! {
+    /// How the size of a quorum follows the replication factor.
+    Scale => {
+        /// It stays the same, like the level TWO.
+        Fixed = "fixed",
+        /// Like the level QUORUM.
+        Majority = "majority",
+        /// Like the level ALL.
+        All = "all",
+    }
+}
+
+impl Scale {
+    fn size(self, size: u16, replicas: u16) -> u16 {
+        match self {
+            Self::Fixed => size,
+            Self::Majority => replicas / 2 + 1,
+            Self::All => replicas,
+        }
+    }
+}
+
+/// A quorum of `size` among `n` nodes, at another number of replicas, if its scale is not stated.
+fn usual_size(size: u16, n: u16, replicas: u16) -> u16 {
+    match size {
+        _ if size == n => replicas,
+        _ if size == n / 2 + 1 => replicas / 2 + 1,
+        _ => size.min(replicas),
+    }
+}
+
+impl Configuration {
+    /// The same levels on `n` nodes whose replication factor changes.
+    pub(crate) fn on_nodes(mut self, n: u16, [read, write]: [Scale; 2]) -> Self {
+        // A campaign stores a digest of its workload, so a scale is only stated where it makes a difference.
+        let stated = |scale: Scale, size| {
+            (1..=n)
+                .any(|replicas| scale.size(size, replicas) != usual_size(size, n, replicas))
+                .then_some(scale)
+        };
+        self.n = n;
+        self.r = read.size(self.r, n);
+        self.w = write.size(self.w, n);
+        let lww = self.own.lww.clone();
+        // The defaults of the other protocols depend on the number of nodes.
+        self.own = super::ProtocolSettings::new(n);
+        self.own.lww = lww;
+        self.own.lww.r_scale = stated(read, self.r);
+        self.own.lww.w_scale = stated(write, self.w);
+        self
+    }
+
+    /// The replicas of one key at this replication factor, without the other nodes.
+    pub(crate) fn at_factor(&self, factor: u16) -> Self {
+        let (r, w) = Ring::new(self.n, factor).quorums(self);
+        Self { n: factor, r: r.min(factor), w: w.min(factor), ..self.clone() }
+    }
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Ring {
@@ -30,15 +90,18 @@ impl Ring {
         clockwise.take(self.replication_factor.into()).collect()
     }
 
-    /// R and W on this ring. Like a consistency level, a majority stays a majority, and all replicas stay all.
+    /// R and W on this ring. A fixed size may exceed the replication factor, and its operations then fail.
     pub(crate) fn quorums(self, config: &Configuration) -> (u16, u16) {
         let all = self.replication_factor;
-        let scaled = |size: u16| match size {
-            _ if size == config.n => all,
-            _ if size == config.majority() => all / 2 + 1,
-            _ => size.min(all),
+        let scaled = |size: u16, scale: Option<Scale>| match scale {
+            Some(scale) => scale.size(size, all),
+            None => usual_size(size, config.n, all),
         };
-        (if self.reads_all { all } else { scaled(config.r) }, scaled(config.w))
+        let lww = &config.own.lww;
+        (
+            if self.reads_all { all } else { scaled(config.r, lww.r_scale) },
+            scaled(config.w, lww.w_scale),
+        )
     }
 
     /// What the coordinators of a cluster use on this ring.

@@ -335,7 +335,12 @@ macro_rules! optional {
     )+};
 }
 
-optional!(bool = false, Nanos = 0, super::Timestamps = super::Timestamps::Server);
+optional!(
+    bool = false,
+    Nanos = 0,
+    super::Timestamps = super::Timestamps::Server,
+    super::Scale = super::Scale::Fixed
+);
 
 /// A number of nodes.
 impl Value for u16 {

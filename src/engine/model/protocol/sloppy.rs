@@ -366,6 +366,11 @@ settings! { sloppy, |n|
 }
 
 impl Settings {
+    /// PR and PW.
+    pub(crate) fn primaries(&self) -> (u16, u16) {
+        (self.pr, self.pw)
+    }
+
     pub(super) fn replicas(&self) -> u16 {
         self.replicas
     }

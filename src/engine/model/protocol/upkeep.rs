@@ -70,18 +70,56 @@ impl Configuration {
     pub(crate) fn has_plain_quorums(&self) -> bool {
         self.protocol == Protocol::Lww && self.system.is_none() && self.contact == Contact::All
     }
+
+    /// Whether any R replicas serve a read and any W a write, which takes its version from a read.
+    pub(crate) fn has_counted_versions(&self) -> bool {
+        let has_roles = self.byzantine > 0 || self.witnesses > 0;
+        self.writes_read_first()
+            && self.system.is_none()
+            && self.contact == Contact::All
+            && !has_roles
+    }
+
+    /// Whether a write needs a read quorum, too.
+    pub(crate) fn writes_read_first(&self) -> bool {
+        super::abd::queries_read_quorum(self)
+    }
+
+    /// Whether a read needs a write quorum, too.
+    pub(crate) fn reads_always_write(&self) -> bool {
+        self.write_back && self.own.lww.write_back_on == super::lww::WriteBackOn::Always
+    }
+
+    /// Whether a later write can get an older timestamp, so that it is acknowledged but never read.
+    pub(crate) fn loses_to_clocks(&self, has_skew: bool) -> bool {
+        match self.timestamps() {
+            Timestamps::Server => {
+                has_skew && matches!(self.protocol, Protocol::Lww | Protocol::Sloppy)
+            }
+            Timestamps::Client => false,
+            Timestamps::Seconds => true,
+        }
+    }
 }
 
 impl Record {
-    /// The register in this record, if its protocol has timestamps.
+    /// The register in this record, if an operator can repair the replicas of its protocol.
     pub(crate) fn register(&self, slot: RecordId) -> Option<Stored> {
         match *self {
-            Self::Lww(stored) | Self::Sloppy(Some(stored)) if slot.kind == 0 => Some(stored),
+            Self::Abd(stored) | Self::Lww(stored) | Self::Sloppy(Some(stored))
+                if slot.kind == 0 =>
+            {
+                Some(stored)
+            }
             _ => None,
         }
     }
 
     pub(crate) fn of_register(protocol: Protocol, stored: Stored) -> Self {
-        if protocol == Protocol::Sloppy { Self::Sloppy(Some(stored)) } else { Self::Lww(stored) }
+        match protocol {
+            Protocol::Abd => Self::Abd(stored),
+            Protocol::Sloppy => Self::Sloppy(Some(stored)),
+            _ => Self::Lww(stored),
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! Runbooks: what clients and an operator do to a quorum store, one step after the other. The same text runs in the
 //! simulator and on real nodes, and [`overlap`] says whether R + W > N still holds at each read.
 
+mod outage;
 pub(crate) mod overlap;
 mod parse;
 
@@ -9,6 +10,7 @@ use std::ops::Range;
 use crate::model::nemesis::{Change, Fault};
 use crate::model::protocol::{Key, NodeId, NodeSet, Ring};
 use crate::support::time::Nanos;
+pub(crate) use outage::Outage;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Runbook {
@@ -86,6 +88,34 @@ impl Step {
 }
 
 impl Runbook {
+    /// The cluster at the start, and the steps that happen to it. A first step that sets the replication factor only
+    /// describes that cluster.
+    pub(crate) fn start(&self) -> (State, &[Step]) {
+        match self.steps.split_first() {
+            Some((first, rest))
+                if first.state.ring.replication_factor != self.ring.replication_factor
+                    && !first.serves =>
+            {
+                (first.state, rest)
+            }
+            _ => (State::new(self.ring), &self.steps),
+        }
+    }
+
+    /// The replication factor at the start, if the first step gives it.
+    pub(crate) fn first_factor(&self) -> Option<u16> {
+        Some(self.start().0.ring.replication_factor)
+            .filter(|factor| *factor != self.ring.replication_factor)
+    }
+
+    pub(crate) fn largest_factor(&self) -> u16 {
+        let (start, steps) = self.start();
+        steps
+            .iter()
+            .map(|step| step.state.ring.replication_factor)
+            .fold(start.ring.replication_factor, u16::max)
+    }
+
     pub(crate) fn faults(&self) -> impl Iterator<Item = &Fault> {
         self.steps.iter().flat_map(Step::faults)
     }

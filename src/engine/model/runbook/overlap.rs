@@ -79,16 +79,7 @@ struct Walk<'r, 's> {
 impl Runbook {
     /// The first reason why these clients lose their guarantee.
     pub(crate) fn breach(&self, scope: Scope<'_>) -> Option<Breach<'_>> {
-        // A first step that sets the replication factor describes the cluster.
-        let (state, steps) = match self.steps.split_first() {
-            Some((first, rest))
-                if first.state.ring.replication_factor != self.ring.replication_factor
-                    && !first.serves =>
-            {
-                (first.state, rest)
-            }
-            _ => (State::new(self.ring), &self.steps[..]),
-        };
+        let (state, steps) = self.start();
         let of_ring = (state.ring != self.ring)
             .then(|| Breach::Overlap(&self.steps[0], &FaultKind::REPLICATION_FACTOR));
         let (holders, tombstones) = (Vec::new(), Vec::new());

@@ -278,12 +278,11 @@ impl Parser<'_> {
         let fault = match *words {
             ["replication-factor", text] => {
                 let count: u16 = text.parse().map_err(|_| usage(words))?;
-                // With fewer replicas, levels such as ONE, QUORUM and ALL cannot be told apart by their sizes.
                 let first = self.first_ring.replication_factor;
                 require(
                     count <= first,
                     &format!(
-                        "the cluster is too small; expected rf = {count}, and `replication-factor {first}` as the first step"
+                        "the cluster is too small; expected rf = {count}, and `replication-factor {first}` as the first step, or else nodes = {count} in [like]"
                     ),
                 )?;
                 require(

@@ -51,7 +51,12 @@ impl Layout<'_> {
     /// The regions whose clients count, if all may be in one.
     pub(super) fn regions_of(&self, clients_in: Option<&str>) -> Vec<String> {
         let regions = self.client_regions();
-        clients_in.filter(|_| !regions[0].is_empty()).map_or(regions, |only| vec![only.to_owned()])
+        // Clients in a region without replicas have a rule of their own at a local level.
+        let is_known = |name: &str| self.topology.nodes.iter().any(|node| node.region == name);
+        let has_own_rule = |name: &&str| {
+            !regions[0].is_empty() || is_known(name) && self.sample(name) != self.sample("")
+        };
+        clients_in.filter(has_own_rule).map_or(regions, |only| vec![only.to_owned()])
     }
 
     /// The regions whose clients have rules of their own; only an empty name if all have the same.

@@ -6,6 +6,7 @@ use quorate_checker::{Anomaly, Assessment, Conclusion, Gap, Pass, Verdict};
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words};
 use super::headline::{IF_CLOCKS_AGREE, NO_FAULTS};
 use super::{DurabilityResult, Headline};
+use crate::guarantee::{Cause, Consistency};
 use crate::model::promise::{Condition, QuorumCondition};
 use crate::model::protocol::Object;
 use crate::support::wording::capitalised;
@@ -41,6 +42,10 @@ pub(super) struct Case<'a> {
     pub(super) has_local_guarantee: bool,
     /// Whether the guarantee only holds if clocks agree.
     pub(super) needs_clocks: bool,
+    /// Whether reads write back, without which no inequality gives linearizability.
+    pub(super) writes_back: bool,
+    /// A step of the runbook that stops operations.
+    pub(super) outage: Option<Cause>,
     /// Whether the workload injects no faults.
     pub(super) is_without_faults: bool,
     /// The headline if the cluster has not recovered as required, or was down for too long; otherwise empty.
@@ -112,7 +117,9 @@ impl Case<'_> {
     /// Why a run without a violation shows nothing, if what it expects is not guaranteed.
     fn not_guaranteed(&self) -> Option<String> {
         match self.expect {
-            Expectation::Linearizable if !self.condition.implies(self.strongest()) => {
+            Expectation::Linearizable
+                if !Consistency::of(self.condition).meets(self.strongest()) =>
+            {
                 let so_far = format!("{} so far", self.strongest().adjective());
                 Some(match &self.rule {
                     Some(QuorumCondition { symbols, .. }) => {
@@ -138,6 +145,9 @@ impl Case<'_> {
         let mut text = text.to_owned() + if self.needs_clocks { IF_CLOCKS_AGREE } else { "" };
         if self.durability.lost_writes > 0 {
             text += &format!("; {}, which this guarantee allows", self.durability.loss());
+        }
+        if let Some(outage) = &self.outage {
+            text += &format!("; but {outage}");
         }
         Headline::passed(pass, text + if self.is_without_faults { NO_FAULTS } else { "" })
     }
@@ -205,11 +215,13 @@ impl Case<'_> {
         self.passed(
             pass,
             &match &self.rule {
-                Some(QuorumCondition { symbols, suffices: true }) if symbols.contains(" and ") => {
-                    format!("{holds}, as {symbols} guarantee")
+                Some(QuorumCondition { symbols, suffices: true })
+                    if condition != Condition::Linearizable =>
+                {
+                    format!("{holds}, as guaranteed by {symbols}")
                 }
-                Some(QuorumCondition { symbols, suffices: true }) => {
-                    format!("{holds}, as {symbols} guarantees")
+                Some(QuorumCondition { symbols, suffices: true }) if self.writes_back => {
+                    format!("{holds}, as {symbols} with write-back guarantees")
                 }
                 _ if self.is_without_faults
                     || self.needs_clocks
@@ -255,9 +267,6 @@ impl Case<'_> {
         let text =
             format!("Not {}{}: {what}.", self.strongest().adjective(), as_expected(is_expected));
         let text = match &self.rule {
-            Some(QuorumCondition { symbols, .. }) if symbols.contains(" and ") => {
-                format!("{text} {symbols} do not guarantee {guarantee}")
-            }
             Some(QuorumCondition { symbols, .. }) => {
                 format!("{text} {symbols} does not guarantee {guarantee}")
             }
@@ -381,6 +390,8 @@ mod tests {
             hiding_gap: None,
             has_local_guarantee: false,
             needs_clocks: false,
+            writes_back: true,
+            outage: None,
             is_without_faults: false,
             unavailable: "",
         }
@@ -412,9 +423,17 @@ mod tests {
 
     #[test]
     fn what_is_guaranteed_and_tested_holds_or_is_a_bug() {
-        assert_says(&strict(), "✓ Linearizable, as R + W > N and 2W > N guarantee", 0);
+        assert_says(
+            &strict(),
+            "✓ Linearizable, as R + W > N and 2W > N with write-back guarantees",
+            0,
+        );
         let promise = Case { expect: Expectation::Promise, ..strict() };
-        assert_says(&promise, "✓ Linearizable, as R + W > N and 2W > N guarantee", 0);
+        assert_says(
+            &promise,
+            "✓ Linearizable, as R + W > N and 2W > N with write-back guarantees",
+            0,
+        );
         let calm = Case { is_without_faults: true, rule: None, ..strict() };
         assert_says(&calm, "✓ Linearizable, as guaranteed; no faults were injected", 0);
         let in_words = Case { rule: None, ..strict() };
@@ -519,7 +538,7 @@ mod tests {
     #[test]
     fn queues_are_asked_for_what_was_put_in() {
         let queue = Case { object: Object::Queue, condition: Condition::AtLeastOnce, ..strict() };
-        let text = "✓ Delivered at least once, as R + W > N and 2W > N guarantee";
+        let text = "✓ Delivered at least once, as guaranteed by R + W > N and 2W > N";
         assert_says(&queue, text, 0);
         let lost = Case {
             condition: Condition::WrittenValues,

@@ -12,6 +12,7 @@ mod examine;
 mod final_values;
 mod findings;
 mod gaps;
+pub mod gate;
 mod guarantee;
 mod headline;
 mod hierarchy;

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use quorate_checker::Anomaly;
 
-use crate::databases::settings::DatabaseConfig;
 use crate::model::client::Action;
 use crate::model::protocol::Object;
 use crate::runs::judge::{Grounds, Judged};
@@ -17,14 +16,13 @@ use crate::workloads::{Caveats, Expectation, RunSpec};
 /// The number of error texts that are listed.
 const ERRORS_MAX: usize = 5;
 
-/// `database` is what the cluster simulates, if that is known.
 pub fn caveats_of_run(
-    (workload, database): (&RunSpec, Option<&DatabaseConfig>),
+    workload: &RunSpec,
     timing: &Timing,
     result: &Judged,
     grounds: Option<&Grounds>,
 ) -> Caveats {
-    let (mut caveats, service) = (workload.caveats(database), &timing.service);
+    let (mut caveats, service) = (workload.caveats(), &timing.service);
     let anomalies: BTreeSet<Anomaly> =
         result.violations.iter().map(|found| found.anomaly).collect();
     if !anomalies.is_empty() {

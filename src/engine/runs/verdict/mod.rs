@@ -240,7 +240,7 @@ impl VerdictFile {
             subject: Some(Subject::of(workload)),
             as_expected: headline.met(),
             headline,
-            caveats: workload.caveats(None),
+            caveats: workload.caveats(),
             interrupted: true,
             ..Self::default()
         };
@@ -326,7 +326,7 @@ impl VerdictFile {
             as_expected: result.headline.met(),
             evidence: result.evidence.clone(),
             unconfirmed_faults: converted(&timing.service.unconfirmed),
-            caveats: caveats_of_run((workload, None), timing, result, None),
+            caveats: caveats_of_run(workload, timing, result, None),
             final_reads: json!(result.final_reads),
             recovery: json!(result.recovery),
             durability: None,

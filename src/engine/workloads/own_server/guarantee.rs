@@ -19,6 +19,8 @@ pub struct DescribedStore {
     pub replicas: Option<u16>,
     /// Those that the file or an option has chosen.
     pub settings: Vec<(String, String)>,
+    /// A clause for a command that takes nothing but the server from a file that has more.
+    pub without_run: Option<String>,
     /// What the answer leaves out, as clauses.
     pub notes: Vec<String>,
 }
@@ -82,14 +84,15 @@ impl File {
             nodes,
             replicas: server.replicas(&spec.settings),
             settings: spec.settings.clone().into_iter().collect(),
-            notes: of_run.into_iter().chain(of_n).chain(of_sizes).collect(),
+            without_run: of_run,
+            notes: of_n.chain(of_sizes).collect(),
         })
     }
 }
 
 impl RunSpec {
     /// The guarantee for the objects of this run. The description is about registers.
-    pub(in crate::workloads) fn promise_of_described(&self, real: &RealCluster) -> Promise {
+    pub(crate) fn promise_of_described(&self, real: &RealCluster) -> Promise {
         let (hazards, registers) =
             (Hazards { object: Object::Register, ..self.hazards() }, self.clients.registers);
         let of_quorums =
@@ -137,7 +140,7 @@ impl RunSpec {
     }
 
     /// A fault that may end a process of a server whose data is only in memory.
-    fn fault_that_clears_memory(&self) -> Option<&'static FaultKind> {
+    pub(crate) fn fault_that_clears_memory(&self) -> Option<&'static FaultKind> {
         const HARMLESS: [&FaultKind; 6] = [
             &FaultKind::PARTITION,
             &FaultKind::ISOLATE_UNTIL_SNAPSHOT,

@@ -1,12 +1,14 @@
 //! What stands below the headline of a comparison.
 
-use quorate_engine::campaigns::compare::verdict::database;
 use quorate_engine::campaigns::compare::{Capacity, Scenario};
 use quorate_engine::support::time::show_duration;
 
 use super::choice::ChoiceReport;
 use super::{ComparisonReport, percentile, rate};
 use crate::report::text::guarantee;
+
+/// A label with its texts.
+type Entry = (&'static str, Vec<String>);
 
 impl ComparisonReport<'_> {
     /// The entries below the headline, each with its label.
@@ -24,21 +26,22 @@ impl ComparisonReport<'_> {
             .collect()
     }
 
-    /// What the guarantee of the recommended database, or else of the first, rests on: its name, and a labelled text.
-    pub(super) fn grounds(&self) -> Option<(String, (&'static str, Vec<String>))> {
-        let chosen = self.results.advice(self.plan).map(|advice| advice.choice);
-        let place = chosen
-            .into_iter()
-            .chain(0..self.plan.rows.len())
-            .find(|row| database(&self.plan.rows[*row]).is_some())?;
-        let row = &self.plan.rows[place];
-        let entry = if row.workload.target.is_database() {
+    /// What the guarantee of the recommended row, or else of the first, rests on: its name, and labelled texts.
+    pub(super) fn grounds(&self) -> Option<(String, Vec<Entry>)> {
+        let place = self.results.advice(self.plan).map_or(0, |advice| advice.choice);
+        let row = self.plan.rows.get(place)?;
+        let mut entries = Vec::new();
+        if row.workload.target.is_database() {
             let promise = row.workload.promise();
-            ("guaranteed", vec![format!("{} {}", guarantee(&promise), promise.reason)])
-        } else {
-            ("assumes", row.assumptions.iter().map(ToString::to_string).collect())
-        };
-        (!entry.1.is_empty()).then(|| (self.name(place), entry))
+            entries
+                .push(("guaranteed", vec![format!("{} {}", guarantee(&promise), promise.reason)]));
+        }
+        let store =
+            row.workload.database.as_ref().and_then(|database| database.choice().store_in_words());
+        entries.push(("is for", Vec::from_iter(store)));
+        entries.push(("assumes", row.assumptions.iter().map(ToString::to_string).collect()));
+        entries.retain(|(_, texts)| !texts.is_empty());
+        (!entries.is_empty()).then(|| (self.name(place), entries))
     }
 
     /// The groups of configurations whose latencies cannot be told apart under a condition, in words.

@@ -36,8 +36,15 @@ impl ComparisonReport<'_> {
         for row in 0..self.plan.rows.len() {
             let verdict = |it: &Scenario| self.verdict(&self.results.of(row, *it));
             let first = verdict(&self.plan.scenarios[0]);
-            // What follows the standing only describes anomalies that the guarantee allows.
-            let differs = |it: &&Scenario| verdict(it).split(';').next() != first.split(';').next();
+            // Other anomalies that the guarantee allows make no difference.
+            let result = |scenario: Scenario| {
+                (
+                    self.standing(&self.results.of(row, scenario)),
+                    self.plan.rows[row].guarantee(scenario),
+                )
+            };
+            let differs =
+                |scenario: &&Scenario| result(**scenario) != result(self.plan.scenarios[0]);
             let others = self
                 .plan
                 .scenarios

@@ -76,7 +76,8 @@ impl ChoiceReport<'_> {
         let mut hint =
             "To state your own requirements, use --consistency, --failures and --may-lose-writes."
                 .to_owned();
-        if plan.rows[best.row].answer.is_some() {
+        let row = &plan.rows[best.row];
+        if row.answer.is_some() && (row.workload.is_real() || row.workload.database.is_some()) {
             hint += " The command `recommend` also tries the settings that are not compared here.";
         }
         all.extend((!best.reasons.is_empty()).then_some(("note", hint)));

@@ -165,9 +165,11 @@ impl ComparisonReport<'_> {
         let verdict = html! { @if !is_choice { p class=(tone) { (headline.to_string()) } } };
         let body = html! {
             (definitions(&self.summary()))
-            @if let Some((name, (label, texts))) = self.grounds() {
-                p.note { (name) ", " (label) ":" }
-                ul.note { @for text in &texts { li { (text) } } }
+            @if let Some((name, entries)) = self.grounds() {
+                @for (label, texts) in &entries {
+                    p.note { (name) ", " (label) ":" }
+                    ul.note { @for text in texts { li { (text) } } }
+                }
             }
             @if let Some(regressions) = self.regressions { (gate(regressions)) }
         };

@@ -79,9 +79,11 @@ impl ComparisonReport<'_> {
     pub(super) fn foot(&self) -> String {
         let mut out = String::new();
         out.extend(self.regressions.map(|regressions| format!("\n{}", gate::text(regressions))));
-        if let Some((name, (label, text))) = self.grounds() {
+        if let Some((name, entries)) = self.grounds() {
             out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
-            items(&mut out, label, &text);
+            for (label, texts) in entries {
+                items(&mut out, label, &texts);
+            }
         }
         out
     }

@@ -101,7 +101,7 @@ impl Explained<'_> {
             let roles: Vec<&str> = node.roles.iter().map(|role| role.name()).collect();
             json!({ "name": node.name, "region": node.region, "rack": node.rack, "roles": roles, "down": node.is_down })
         };
-        let all = json!({
+        let mut all = json!({
             "summary": self.headline(),
             "headline": self.verdict(),
             "system": self.deployment.system,
@@ -122,6 +122,11 @@ impl Explained<'_> {
             "groups": groups,
             "combinations": self.combinations_json(),
         });
+        if self.has_runbook {
+            all["name"] = model["name"].clone();
+            all["runbook_is_safe"] =
+                self.verdict().is_some_and(|verdict| verdict.as_expected).into();
+        }
         merged(merged(model, groups[0].clone()), all)
     }
 }

@@ -14,14 +14,13 @@ use quorate_engine::explain::{Answers, Conclusion, Outcome, Requirements, Review
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::topology::{Domain, some_of};
 use quorate_engine::runs::judge::Headline;
+use quorate_engine::runs::judge::gate::{self, assuming};
 use quorate_engine::support::wording::capitalised;
 
 use super::counted;
 
 /// So many groups of datasets are described in full, unless all details are asked for.
 const GROUPS_IN_FULL: usize = 1;
-/// A headline states so many assumptions.
-const STATED_MAX: usize = 3;
 
 /// The answers to a user's questions about a deployment.
 #[derive(Debug, Clone)]
@@ -33,14 +32,14 @@ pub struct Explained<'a> {
     pub answers: Answers,
     /// `None` if nothing was asked that may be answered with no.
     pub conclusion: Option<Conclusion>,
+    pub has_runbook: bool,
     /// Whether to leave nothing out.
     pub is_detailed: bool,
 }
 
 /// Requirements in words.
 pub fn required(requirements: &Requirements) -> Vec<String> {
-    let mut parts: Vec<String> =
-        requirements.condition.iter().map(|condition| condition.name().to_owned()).collect();
+    let mut parts: Vec<String> = requirements.model().iter().map(ToString::to_string).collect();
     if requirements.durability {
         parts.push("acknowledged writes survive failovers and the loss of a disk".to_owned());
     }
@@ -66,37 +65,10 @@ pub(crate) fn assumed(assumptions: &[Assumption]) -> String {
     blocks::text(&[group::assumes(assumptions)])
 }
 
-/// The end of a headline that states assumptions; empty if there are none.
-fn assuming(all: &[Unknown]) -> String {
-    let shown: Vec<&str> = all.iter().take(STATED_MAX).map(|one| &one.assumed[..]).collect();
-    let text = match (&shown[..], all.len() - shown.len()) {
-        ([], _) => return String::new(),
-        ([first @ .., last], 0) if !first.is_empty() => format!("{} and {last}", first.join(", ")),
-        (_, 0) => shown.join(", "),
-        (_, more) => {
-            format!("{}, with {}", shown.join(", "), counted(more as u64, "more assumption"))
-        }
-    };
-    format!(", assuming that {text}")
-}
-
 impl Explained<'_> {
     /// The result, if something was asked that may be answered with no.
-    #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
     pub fn verdict(&self) -> Option<Headline> {
-        let assuming = assuming(&self.assumed());
-        Some(match self.conclusion.as_ref()?.outcome() {
-            Outcome::Passed(text) => Headline::holds(format!("{text}{assuming}")),
-            Outcome::Failed(text) => Headline::violated(format!("{text}{assuming}"), false),
-            Outcome::Inconclusive(open) => {
-                let Unknown { assumed, remedy, .. } = &open[0];
-                let place = open[0]
-                    .cause
-                    .as_ref()
-                    .map_or(String::new(), |(origin, _)| format!(" ({origin})"));
-                Headline::inconclusive(format!("it is unknown whether {assumed}{place}; {remedy}"))
-            }
-        })
+        self.conclusion.as_ref().map(gate::headline)
     }
 
     /// What the input leaves open, and may make the answer wrong.

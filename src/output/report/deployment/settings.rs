@@ -1,6 +1,7 @@
 //! What each combination of the settings of a user's own server guarantees.
 
-use quorate_engine::model::promise::{Condition, Hazards};
+use quorate_engine::explain::Question;
+use quorate_engine::model::promise::Condition;
 use serde_json::{Value, json};
 
 use super::Explained;
@@ -14,11 +15,11 @@ struct Combination {
     r: u16,
     w: u16,
     guaranteed: Condition,
-    failures_survived: u16,
+    failures_survived: usize,
 }
 
 impl Explained<'_> {
-    /// With the same N, and without the faults that the answer assumes; empty for a built-in database.
+    /// On the same nodes, and without the faults that the answer assumes; empty for a built-in database.
     fn combinations(&self) -> Vec<Combination> {
         let own = self.review.groups[0]
             .answer
@@ -28,14 +29,19 @@ impl Explained<'_> {
             .ok()
             .filter(|it| it.declared_quorums().is_some());
         let all = own.iter().flat_map(|own| own.variations(|_| true)).filter_map(|choice| {
-            let ((r, w), survived) = (choice.declared_quorums()?, choice.survived()?);
-            let guaranteed = choice.promise(Hazards::default())?.condition;
+            let (r, w) = choice.declared_quorums()?;
+            let answer = self
+                .deployment
+                .answer(&self.deployment.datasets[0], &choice, &Question::default())
+                .ok()?;
+            let (reads, writes) = answer.tolerance.survived();
+            let guaranteed = answer.guarantee.promise.condition;
             Some(Combination {
                 settings: choice.settings(),
                 r,
                 w,
                 guaranteed,
-                failures_survived: survived.reads.min(survived.writes),
+                failures_survived: reads.min(writes),
             })
         });
         all.collect()

@@ -17,11 +17,21 @@ impl Compared<'_> {
     /// rows kept their guarantees.
     pub fn headline(&self) -> Headline {
         let (checked, choice) = (self.checked(), self.choice());
+        // No further evidence could make up for a requirement that every row misses.
+        let is_complete = self.untested().is_none() && choice.ranking.len() == self.plan.rows.len();
+        if let Some(text) = choice.unmet().filter(|_| checked.met().unwrap_or(is_complete)) {
+            return Headline::violated(text, false);
+        }
         if checked.exit_code() != 0 {
             return checked;
         }
-        if let Some(text) = choice.unmet() {
-            return Headline::violated(text, false);
+        let objective = self.plan.objective;
+        if objective.is_some()
+            && self.regressions.is_none()
+            && !self.results.points.iter().any(|point| point.is_borne(objective))
+        {
+            // Alone, --max-latency only looks for the highest rate, and scripts rely on its exit code.
+            return Headline::violated("No configuration meets the limit on latency", true);
         }
         let text = match (self.regressions, choice.row()) {
             (Some(all), _) => format!("Passed: {}", all.summary()),

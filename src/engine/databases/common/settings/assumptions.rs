@@ -102,6 +102,21 @@ impl DatabaseSettings<'_> {
         });
         all.extend(of_system);
         all.retain(|one| one.matters_for(own));
+        // Clock skew leaves eventual consistency as it is, but not durability.
+        let loses = |has_skew| self.config().is_ok_and(|config| config.loses_to_clocks(has_skew));
+        if own == Condition::Eventual
+            && all.iter().all(|one| one.name != Assumption::CLOCKS)
+            && loses(true)
+            && !loses(hazards.clock_skew)
+        {
+            all.insert(
+                0,
+                Assumption::new(
+                    "write-order",
+                    "clocks agree; otherwise acknowledged writes can be lost",
+                ),
+            );
+        }
         all
     }
 }

@@ -1,14 +1,14 @@
 //! What a system does by its own documentation, as opposed to the protocol that simulates it.
 
 use super::table::same;
-use super::{Assumption, DatabaseSettings, System, Value};
+use super::{Assumption, DatabaseSetting, DatabaseSettings, System, Value};
 use crate::cluster::Replication;
 use crate::cluster::own_server::OwnServer;
 use crate::cluster::view::View;
 use crate::compat;
 use crate::compat::interned;
 use crate::model::promise::{Promise, Survived};
-use crate::model::protocol::NODE_COUNT_MAX;
+use crate::model::protocol::{Configuration, NODE_COUNT_MAX};
 use crate::model::quorum::Formula;
 use crate::model::topology::{
     Layout, Placement, ReplicaSet, Replicas, Role, Rules, Spread, Topology,
@@ -49,8 +49,8 @@ pub struct Behaviour {
     pub(crate) fixed: &'static [&'static str],
     /// Whether advice may lead to these settings.
     pub(crate) is_advised: fn(&DatabaseSettings<'_>) -> bool,
-    /// The levels of writes whose times the simulator does not model, each with what it does instead.
-    pub(crate) untimed: &'static [(&'static str, &'static str)],
+    /// The options of settings whose default is their strongest value, so that advice only changes them back to it.
+    pub(crate) only_restored: &'static [&'static str],
     /// By option, what to say if the user leaves it to a default that is not the vendor's.
     pub(crate) other_defaults: &'static [(&'static str, &'static str)],
     /// The options of settings for which the vendor has no default, such as those that describe the surroundings.
@@ -94,6 +94,10 @@ pub struct Behaviour {
     pub(crate) growth: Growth,
     /// The description that it follows from; `None` for a built-in system.
     pub(crate) server: Option<&'static OwnServer>,
+    /// The protocol of a workload that it stands for; `None` for a database.
+    pub(crate) protocol: Option<&'static Configuration>,
+    /// Its properties, if these are all that is known of it.
+    pub(crate) store: Option<fn(&DatabaseSettings<'_>) -> super::QuorumStore>,
 }
 
 /// Names and values, as the servers or their manager take them.
@@ -173,7 +177,7 @@ impl Behaviour {
         label: |_, _| {},
         fixed: &[],
         is_advised: |_| true,
-        untimed: &[],
+        only_restored: &[],
         other_defaults: &[],
         without_default: &[],
         of_clients: &["read", "write"],
@@ -194,6 +198,8 @@ impl Behaviour {
         leaves_quorum: false,
         growth: Growth::Joined,
         server: None,
+        protocol: None,
+        store: None,
     };
 }
 
@@ -304,6 +310,19 @@ impl System {
 }
 
 impl DatabaseSettings<'_> {
+    /// A sentence for each setting of the servers that is not among these, and has another default than the vendor's.
+    #[doc(hidden)]
+    pub fn unusual_defaults(&self, settings: &Given) -> impl Iterator<Item = &'static str> {
+        let behaviour = &self.system.behaviour;
+        let is_default =
+            |setting: &DatabaseSetting| self.of(setting) == setting.default_for(self.n());
+        behaviour.other_defaults.iter().filter_map(move |(option, note)| {
+            let is_open =
+                !behaviour.of_clients.contains(option) && given(settings, &[option]).is_none();
+            (is_open && self.system.setting(option).is_some_and(is_default)).then_some(*note)
+        })
+    }
+
     /// The system's own rule for a replica set.
     pub fn rules(&self, replicas: &Replicas<'_>) -> Rules {
         (self.system.behaviour.rule)(self, replicas)
@@ -399,13 +418,4 @@ impl DatabaseSettings<'_> {
 /// The placement of a system that may have more nodes than replicas.
 pub(crate) fn spread(spread: Spread) -> Result<Placement, String> {
     Ok(Placement::Spread(spread))
-}
-
-impl DatabaseSettings<'_> {
-    /// Why the simulator's times are not those of these settings, as a clause.
-    #[doc(hidden)]
-    pub fn untimed(&self) -> Option<&'static str> {
-        let level = self.of(self.system.setting("write")?).to_string();
-        self.system.behaviour.untimed.iter().find(|(own, _)| *own == level).map(|(_, why)| *why)
-    }
 }

@@ -21,12 +21,13 @@ pub(crate) const fn system(
     name: &'static str,
     title: &'static str,
     settings: &'static [DatabaseSetting],
+    uses: &'static [super::uses::SettingUses],
     translate: fn(&DatabaseSettings<'_>) -> Result<Model, String>,
     source: &'static str,
 ) -> System {
     let roles = &[Role::Primary, Role::Learner];
     let behaviour = Behaviour { rule, source, roles, ..Behaviour::BASE };
-    System { name, title, size: Size::Nodes, settings, translate, behaviour }
+    System { name, title, size: Size::Nodes, settings, uses, translate, behaviour }
 }
 
 pub(crate) fn log(choice: &DatabaseSettings<'_>, reads: &'static str) -> Model {

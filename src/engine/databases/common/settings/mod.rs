@@ -8,17 +8,25 @@ mod assumptions;
 pub(crate) mod behaviour;
 pub(crate) mod logs;
 mod model;
+pub(crate) mod protocol;
+pub(crate) mod quorum_store;
+pub(crate) mod registry;
 pub mod table;
+pub(crate) mod uses;
 
 pub use assumptions::Assumption;
 pub(crate) use behaviour::Growth;
 pub(crate) use model::{Model, led_from_outside, modelled_nodes, waiting_for};
+pub(crate) use quorum_store::QuorumStore;
 pub use table::{DatabaseSetting, DatabaseSettings, System, Value};
 
 use crate::cluster::Replication;
 use crate::databases::{MODELLED_SYSTEMS, live};
 use crate::model::promise::{Condition, Hazards, Promise, Survived, keeps_acknowledged, promise};
 use crate::model::protocol::{Configuration, Durability};
+
+/// The name of plain N, R and W as a database.
+pub const PLAIN_QUORUMS: &str = "quorums";
 
 /// A configuration in the terms of a system. Missing settings have the system's defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -101,8 +109,8 @@ impl System {
     /// Finds a system by name, by a usual one such as `pg`, or by a unique prefix such as `postgres`.
     pub fn named(name: &str) -> Option<&'static Self> {
         const SHORTEST: usize = 4;
-        if name.contains(['.', '/']) {
-            return crate::databases::own::model::named(name);
+        if name.contains(['.', '/', ' ']) {
+            return registry::named(name);
         }
         let name = name.to_ascii_lowercase();
         let mut alike =
@@ -115,6 +123,17 @@ impl System {
             let first = alike.next().filter(|_| name.len() >= SHORTEST);
             first.filter(|_| alike.next().is_none())
         })
+    }
+
+    /// Like [`Self::named`], with an error that lists all systems.
+    pub(crate) fn find(
+        name: &str,
+        replicas: Option<&Replication>,
+    ) -> Result<&'static Self, String> {
+        let replicas = replicas.cloned().unwrap_or_default();
+        DatabaseConfig { system: name.to_owned(), replicas, settings: Vec::new() }
+            .choice()
+            .map(|choice| choice.system)
     }
 
     /// A description of all settings, with their options and values.
@@ -219,6 +238,11 @@ impl DatabaseSettings<'_> {
     /// Whether its levels depend on the data centre of the client.
     pub(crate) fn spans_data_centres(&self) -> bool {
         self.system.behaviour.counts_by_region && self.replicas.centres().len() > 1
+    }
+
+    /// Whether the guarantee itself says how to strengthen it, so that no other settings are tried.
+    pub(crate) fn has_own_remedy(&self) -> bool {
+        self.spans_data_centres() || self.system.behaviour.protocol.is_some()
     }
 
     /// The guarantee, given the translation.

@@ -5,6 +5,7 @@ use std::fmt;
 use super::behaviour::Behaviour;
 use super::{DatabaseConfig, Model};
 use crate::cluster::Replication;
+use crate::model::protocol::Scale;
 
 /// A system whose settings can be translated.
 #[derive(Debug)]
@@ -17,6 +18,8 @@ pub struct System {
     pub(crate) size: Size,
     /// The settings.
     pub settings: &'static [DatabaseSetting],
+    /// What each way of answering does with each setting, in the same order.
+    pub(crate) uses: &'static [super::uses::SettingUses],
     /// Translates the settings to a cluster; fails if they contradict each other.
     pub(crate) translate: fn(&DatabaseSettings<'_>) -> Result<Model, String>,
     /// Its own rule, and what else no simulation tells.
@@ -44,6 +47,8 @@ pub(crate) enum Size {
     ReplicationFactor,
     /// `3 nodes`: every node holds all data.
     Nodes,
+    /// `N=3`: a replication factor, beside which levels are shown as numbers.
+    N,
 }
 
 /// A setting of a system.
@@ -320,6 +325,22 @@ impl DatabaseSettings<'_> {
         ))
     }
 
+    /// How R and W follow the replication factor.
+    pub(crate) fn scales(&self) -> [Scale; 2] {
+        ["read", "write"].map(|option| {
+            let level = self
+                .system
+                .setting(option)
+                .map_or("", |setting| self.word(setting))
+                .to_ascii_lowercase();
+            match level.rsplit('_').next() {
+                Some("quorum" | "majority" | "serial") => Scale::Majority,
+                Some("all") => Scale::All,
+                _ => Scale::Fixed,
+            }
+        })
+    }
+
     /// The configuration as command line options, without defaults.
     pub fn arguments(&self) -> Vec<String> {
         if self.system.behaviour.server.is_some() {
@@ -336,9 +357,12 @@ impl DatabaseSettings<'_> {
     }
 
     /// What a level stands for that [`Self::settings`] shows as a single word, such as
-    /// ` ("plain" is the read level)`. Empty for a pair such as `ONE/ALL`.
+    /// ` ("plain" is the read level)`. Empty for a pair such as `ONE/ALL`. For plain quorums, it says which store they are.
     #[doc(hidden)]
     pub fn levels_in_words(&self) -> String {
+        if let Some(store) = self.store_in_words() {
+            return format!(" ({store})");
+        }
         let all = self.system.settings.iter().zip(&self.values);
         let bare =
             all.filter(|(it, _)| it.written.is_empty() && matches!(it.option, "read" | "write"));
@@ -356,7 +380,9 @@ impl DatabaseSettings<'_> {
         let mut out = String::new();
         let mut before_is_alone = false;
         for (setting, value) in self.system.settings.iter().zip(&self.values) {
-            let text = setting.show(*value);
+            let is_number = self.system.size == Size::N && setting.counts != Counts::No;
+            let number = is_number.then(|| self.quorum(setting).ok()).flatten();
+            let text = setting.show(number.map_or(*value, Value::Count));
             let is_usual = *value == setting.default_for(self.n());
             let is_level = matches!(setting.option, "read" | "write");
             if !text.is_empty() && (is_level || !is_usual) {
@@ -377,6 +403,7 @@ impl DatabaseSettings<'_> {
     pub fn size(&self) -> String {
         match self.system.size {
             Size::ReplicationFactor => format!("RF {}", self.replicas),
+            Size::N => format!("N={}", self.replicas),
             Size::Nodes if self.n() == 1 => "1 node".to_owned(),
             Size::Nodes => format!("{} nodes", self.n()),
         }
@@ -412,6 +439,9 @@ impl DatabaseSettings<'_> {
 /// Defaults are omitted, except for the levels of reads and writes.
 impl fmt::Display for DatabaseSettings<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.system.behaviour.protocol.is_some() {
+            return f.write_str(self.system.title);
+        }
         write!(f, "{} {}", self.system.name, self.size())?;
         let settings = self.settings();
         if settings.is_empty() { Ok(()) } else { write!(f, " {settings}") }

@@ -26,6 +26,7 @@ mod snapshot;
 mod transfer_leadership;
 mod truncate;
 mod upgrade;
+mod uses;
 mod wipe;
 
 use std::fmt;
@@ -79,7 +80,7 @@ pub struct FaultKind {
 }
 
 impl FaultKind {
-    /// The kinds that only quorum stores have. `workloads/after_events.rs` says what each does to a guarantee.
+    /// The kinds that only quorum stores have. `guarantee/events.rs` says what each does to a guarantee.
     pub(crate) const STORE_EVENTS: [&Self; 6] = [
         &Self::REPAIR,
         &Self::REPLACE,
@@ -251,7 +252,7 @@ pub(crate) struct Restriction {
 impl Restriction {
     const STORES: Self = Self {
         nodes: &[NodeKind::SimulatedStore, NodeKind::System],
-        reason: "it needs a real system, as with --system, or the protocol lww in the simulator",
+        reason: "it needs a real system, as with --system, or the protocol lww or abd in the simulator",
     };
     /// For faults that change how a disk behaves.
     const OWN_DISKS: Self = Self {

@@ -127,16 +127,6 @@ impl Condition {
         }
     }
 
-    /// Says that a setting with this guarantee misses a requirement.
-    pub(crate) fn shortfall(self, required: Self) -> String {
-        match self {
-            Self::NoGuarantee | Self::WrittenValues => {
-                format!("it guarantees no consistency, but {} is required", required.name())
-            }
-            _ => format!("it guarantees {}, not {}", self.name(), required.name()),
-        }
-    }
-
     /// The name used in reports.
     pub fn name(self) -> &'static str {
         match self {

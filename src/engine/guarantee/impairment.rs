@@ -8,7 +8,7 @@ use crate::support::wording::{counted, plural};
 
 impl Impairment {
     /// What remains of the system's rule.
-    pub(super) fn apply(&self, rules: Rules, replicas: &Replicas<'_>) -> Rules {
+    pub(crate) fn apply(&self, rules: Rules, replicas: &Replicas<'_>) -> Rules {
         let never = Formula::constant(false);
         match self {
             Self::NoWrites(_) => Rules { writes: never, ..rules },
@@ -32,7 +32,7 @@ impl Impairment {
         }
     }
 
-    pub(super) fn cause(&self) -> String {
+    pub(crate) fn cause(&self) -> String {
         match self {
             Self::NoLeader(cause) | Self::NoWrites(cause) | Self::NoService(cause) => cause.clone(),
             Self::Pending { node, .. } => {
@@ -43,7 +43,7 @@ impl Impairment {
 }
 
 /// Why the live nodes of a replica set do not serve reads or writes by the system's rule; `None` if they do.
-pub(super) fn of_rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Option<String> {
+pub(crate) fn of_rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Option<String> {
     let rules = choice.rules(replicas);
     let is_up = |node: usize| !replicas.topology.nodes[node].is_down;
     let formula = [&rules.writes, &rules.reads].into_iter().find(|one| !one.holds(&is_up))?;

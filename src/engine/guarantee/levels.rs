@@ -1,7 +1,6 @@
 //! The guarantees of a real system whose test data follows a rule with consistency levels: across data centres, and
 //! within each.
 
-use super::RunSpec;
 use crate::databases::live::RealCluster;
 use crate::databases::settings::DatabaseConfig;
 use crate::model::nemesis::FaultKind;
@@ -9,14 +8,15 @@ use crate::model::promise::{
     Condition, DataCentreGuarantee, Hazards, Promise, data_centre_guarantees, promise,
 };
 use crate::model::protocol::{Configuration, Object};
+use crate::workloads::RunSpec;
 
 impl RunSpec {
     /// Whether it kills nodes of a real system that keep acknowledged writes in memory.
-    pub(super) fn kills_buffers(&self) -> bool {
+    pub(crate) fn kills_buffers(&self) -> bool {
         let is_buffered = |RealCluster { system, modes, spec }: &RealCluster| {
             system.test_data.is_some_and(|data| data.is_buffered(*modes, spec))
         };
-        self.nemesis.iter().any(|fault| *fault.kind == FaultKind::CRASH)
+        self.faults().any(|fault| *fault.kind == FaultKind::CRASH)
             && self.real().is_some_and(is_buffered)
     }
 
@@ -35,12 +35,12 @@ impl RunSpec {
             replicas: stored.replicas?.parse().ok()?,
             settings: stored.settings,
         };
-        let config = terms.choice().ok()?.config().ok()?;
+        let config = self.at_start(&self.model_of(&terms.choice().ok()?).ok()?).into_owned();
         Some((config, Hazards { lost_unsynced: false, ..hazards }))
     }
 
     /// What a real system guarantees to all clients.
-    pub(super) fn promise_of_system(&self, real: &RealCluster) -> Promise {
+    pub(crate) fn promise_of_system(&self, real: &RealCluster) -> Promise {
         if self.is_described() {
             return self.promise_of_described(real);
         }

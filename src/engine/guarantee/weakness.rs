@@ -42,7 +42,7 @@ pub enum Severity {
 
 impl Severity {
     /// Whether it is about operations that fail, rather than about what they guarantee.
-    pub(super) fn stops(self) -> bool {
+    pub(crate) fn stops(self) -> bool {
         matches!(self, Self::Stopped | Self::NodeStops | Self::RackStops | Self::RegionStops)
     }
 }
@@ -90,7 +90,7 @@ fn by_clients(
 
 impl Answer {
     /// Whether a failover, or the loss of one disk, can lose acknowledged writes.
-    pub(super) fn loses_writes(&self) -> bool {
+    pub(crate) fn loses_writes(&self) -> bool {
         Weakness::all_of(self)
             .iter()
             .any(|it| matches!(it.severity, Severity::FailoverLoses | Severity::NodeLoses))
@@ -99,7 +99,7 @@ impl Answer {
 
 impl Weakness {
     /// The weaknesses in an answer, the worst first.
-    pub(super) fn all_of(Answer { guarantee, tolerance }: &Answer) -> Vec<Self> {
+    pub(crate) fn all_of(Answer { guarantee, tolerance }: &Answer) -> Vec<Self> {
         let is_degraded = !tolerance.down.is_empty();
         let mut all = Vec::new();
         let mut add = |severity, text| all.push(Self { severity, text });

@@ -1,26 +1,15 @@
 //! What holds for one dataset.
 
-use super::cause;
+use super::{Breach, Question, impairment};
 use crate::cluster::{Dataset, Deployment, Impairment};
-use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings};
+use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, System};
 use crate::model::promise::{
     Condition, Hazards, Promise, data_centre_guarantees, keeps_acknowledged,
 };
 use crate::model::protocol::Configuration;
+use crate::model::runbook::Outage;
 use crate::model::topology::{Layout, Node, Placement, Replicas, Tolerance};
 use crate::workloads::Remedies;
-
-/// The circumstances that an answer is for.
-#[derive(Debug, Clone, Default)]
-#[non_exhaustive]
-pub struct Question {
-    /// The faults to assume besides partitions and processes that die.
-    pub hazards: Hazards,
-    /// The region of all clients; `None` if they are everywhere.
-    pub clients_in: Option<String>,
-    /// The probability that each node is down.
-    pub failure: Option<Vec<f64>>,
-}
 
 /// What the settings of a dataset guarantee.
 #[derive(Debug, Clone)]
@@ -45,6 +34,10 @@ pub struct Guarantee {
     /// How to replace and restore nodes safely, and when to repair them.
     #[doc(hidden)]
     pub upkeep: Vec<String>,
+    /// Why `promise` is less than the settings guarantee by themselves.
+    pub(crate) breach: Option<Breach>,
+    pub(crate) outage: Option<Outage>,
+    pub(crate) loses_to_clocks: bool,
 }
 
 impl Guarantee {
@@ -100,7 +93,7 @@ impl Deployment {
     /// # Errors
     /// If they contradict each other.
     pub fn config(&self, dataset: &Dataset) -> Result<DatabaseConfig, String> {
-        let system = super::options::system(&self.system, dataset.replicas.as_ref())?;
+        let system = System::find(&self.system, dataset.replicas.as_ref())?;
         let (mut replicas, mut settings) = (dataset.replicas.clone(), dataset.settings.clone());
         (system.behaviour.complete)(&mut replicas, &mut settings, &self.topology)
             .map_err(|problem| format!("{}: {problem}", system.name))?;
@@ -111,7 +104,7 @@ impl Deployment {
         })
     }
 
-    pub(super) fn placement<'d>(
+    pub(crate) fn placement<'d>(
         &self,
         dataset: &'d Dataset,
         choice: &DatabaseSettings<'_>,
@@ -126,7 +119,7 @@ impl Deployment {
     }
 
     /// What settings guarantee on these nodes.
-    pub(super) fn guarantee(
+    pub(crate) fn guarantee(
         &self,
         choice: &DatabaseSettings<'_>,
         question: &Question,
@@ -154,13 +147,45 @@ impl Deployment {
             let (promise, within) = under(hazards);
             within.iter().map(|one| one.condition).chain([promise.condition]).max()
         };
-        let (mut promise, within) = under(question.hazards);
+        let (mut promise, mut within) = under(question.hazards);
+        self.reword_for_roles(&mut promise, &config);
+        let mut assumptions = choice.assumptions_of(&self.topology, question.hazards, strongest);
+        let across = modelled.promise_of(&config, model.differences, question.hazards).condition;
+        let (mut breach, outage) = question.events(&modelled, across)?;
+        let loses_to_clocks = config.loses_to_clocks(question.hazards.clock_skew);
+        if let Some(breach) = &breach {
+            promise = breach.remainder(promise, choice.system.behaviour.store.is_none());
+            within.clear();
+            assumptions.retain(|assumption| assumption.matters_for(promise.condition));
+        } else if question.has_runbook() {
+            let calm = Hazards { clock_skew: false, wiped: false, ..question.hazards };
+            let is_weaker = strongest(question.hazards) < strongest(calm)
+                || loses_to_clocks != config.loses_to_clocks(false);
+            breach = is_weaker.then(|| Breach::Hazard(promise.clone()));
+        }
+        Ok(Guarantee {
+            breach,
+            outage,
+            loses_to_clocks,
+            config: choice.database_config(),
+            title: choice.to_string(),
+            promise,
+            within,
+            keeps_acknowledged: keeps_acknowledged(&config).filter(|_| config.n > 1),
+            assumptions,
+            remarks: model.remarks,
+            upkeep: (behaviour.upkeep)(choice),
+            warnings: (behaviour.warns)(choice, &self.topology),
+        })
+    }
+
+    /// The reasons of the model count nodes that all have one vote.
+    fn reword_for_roles(&self, promise: &mut Promise, config: &Configuration) {
         let is_plain = |node: &Node| {
             !node.is_member()
                 || (node.votes() && node.has_data() && node.weight == 1 && node.group.is_empty())
         };
-        // The reasons of the model count nodes that all have one vote.
-        match (promise.condition, keeps_acknowledged(&config)) {
+        match (promise.condition, keeps_acknowledged(config)) {
             _ if self.topology.nodes.iter().all(is_plain) => {}
             (Condition::Linearizable, _) => {
                 promise.because = "any two quorums of its voters intersect".into();
@@ -170,20 +195,9 @@ impl Deployment {
             }
             _ => {}
         }
-        Ok(Guarantee {
-            config: choice.database_config(),
-            title: choice.to_string(),
-            promise,
-            within,
-            keeps_acknowledged: keeps_acknowledged(&config).filter(|_| config.n > 1),
-            assumptions: choice.assumptions_of(&self.topology, question.hazards, strongest),
-            remarks: model.remarks,
-            upkeep: (behaviour.upkeep)(choice),
-            warnings: (behaviour.warns)(choice, &self.topology),
-        })
     }
 
-    pub(super) fn tolerance(
+    pub(crate) fn tolerance(
         &self,
         dataset: &Dataset,
         choice: &DatabaseSettings<'_>,
@@ -194,7 +208,8 @@ impl Deployment {
             let mut tolerance = layout.tolerance(clients_in, failure);
             tolerance.is_impaired |= !dataset.impairments.is_empty();
             if let Some(clients) = tolerance.clients.iter().find(|one| !one.now.is_whole()) {
-                let of_rule = layout.find_worst(&clients.region, |it| cause::of_rule(choice, it));
+                let of_rule = layout
+                    .find_worst(&clients.region, |replicas| impairment::of_rule(choice, replicas));
                 tolerance.cause = of_rule.or(dataset.impairments.first().map(Impairment::cause));
             }
             tolerance
@@ -202,7 +217,7 @@ impl Deployment {
     }
 
     /// Applies a function to a dataset on these nodes, whose rule includes what impairs it.
-    pub(super) fn with_layout<T>(
+    pub(crate) fn with_layout<T>(
         &self,
         dataset: &Dataset,
         choice: &DatabaseSettings<'_>,
@@ -234,7 +249,7 @@ impl Deployment {
     }
 
     /// The changes of settings that would strengthen the guarantee of a dataset.
-    pub(super) fn remedies(
+    pub(crate) fn remedies(
         &self,
         dataset: &Dataset,
         choice: &DatabaseSettings<'_>,

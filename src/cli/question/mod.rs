@@ -1,0 +1,148 @@
+//! Resolves options and files into the cluster that a command is about. Every command does that here, so that an option
+//! means the same in all of them.
+
+mod obstacle;
+mod subject;
+
+use std::path::Path;
+
+use anyhow::{Context, Error, Result, bail};
+pub(super) use obstacle::Test;
+use quorate_engine::cluster::{Deployment, Replication};
+use quorate_engine::explain::Options;
+use quorate_engine::support::text::warn_once;
+use quorate_engine::workloads::{File, Overrides, RunSpec};
+pub(super) use subject::{Given, Subject, under_faults};
+
+use super::database::{DatabaseArgs, is_server_file};
+use super::workloads::load;
+
+/// The options for a cluster that need no database.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Sizes {
+    /// In total, or by region.
+    pub(super) nodes: Vec<String>,
+    /// The `--n` of `explain`, which counts the replicas of a database.
+    pub(super) replicas: Option<u32>,
+    pub(super) r: Option<i64>,
+    pub(super) w: Option<i64>,
+    pub(super) protocol: Option<String>,
+}
+
+impl Sizes {
+    /// The same as fields of a workload, in which every node is a replica.
+    pub(super) fn overrides(&self) -> Result<Overrides> {
+        let nodes = self.nodes.join(",");
+        let n = match (self.replicas, nodes.as_str()) {
+            (replicas, "") => replicas.map(i64::from),
+            (Some(n), _) => bail!("--nodes conflicts with --n {n}; expected one of the two"),
+            (None, _) => Some(nodes.parse().ok().with_context(|| {
+                format!("--nodes {nodes}: expected a number, or --like SYSTEM as well")
+            })?),
+        };
+        Ok(Overrides { n, ..self.quorums() })
+    }
+
+    fn quorums(&self) -> Overrides {
+        Overrides { r: self.r, w: self.w, protocol: self.protocol.clone(), ..Overrides::default() }
+    }
+
+    fn replication(&self) -> Result<Option<(&'static str, Replication)>> {
+        Ok(self
+            .replicas
+            .map(|n| Replication::new(n as usize))
+            .transpose()?
+            .map(|replicas| ("--n", replicas)))
+    }
+
+    /// The options of a database, with these among them.
+    fn add_to(&self, database: &DatabaseArgs) -> Result<DatabaseArgs> {
+        if self.protocol.is_some() {
+            bail!("--protocol does not apply to a database; expected --read and --write");
+        }
+        let levels = [self.r, self.w].map(|size| Some(size?.to_string()));
+        database.with_levels(levels).with_replicas(self.replication()?)
+    }
+}
+
+impl DatabaseArgs {
+    /// The database that `like`, `--from` or the workload names, or else plain quorums. These only count as a database if an
+    /// option needs that, or if the command `prefers_database`. Otherwise the options go into the workload, and this is `None`.
+    fn describe(
+        &self,
+        like: Option<&str>,
+        sizes: &Sizes,
+        file: &mut File,
+        prefers_database: bool,
+    ) -> Result<Option<Options>> {
+        if self.is_named(like) {
+            return sizes.add_to(self)?.options(like, sizes.nodes.clone()).map(Some);
+        }
+        if let Some(config) = file.database().cloned() {
+            let nodes = if sizes.nodes.is_empty() { file.node_counts() } else { &sizes.nodes };
+            return sizes
+                .add_to(self)?
+                .after(&config)
+                .options(Some(&config.system), nodes.clone())
+                .map(Some);
+        }
+        let of_protocol = sizes.overrides();
+        let is_needed = prefers_database || self.is_any() || of_protocol.is_err();
+        file.apply_overrides(sizes.quorums());
+        let Some(config) = self.plain_quorums(file).filter(|_| is_needed) else {
+            file.apply_overrides(of_protocol?);
+            return self.set_fields(file)?.without_places().refuse().map(|()| None);
+        };
+        let mut database = self.with_replicas(sizes.replication()?)?;
+        if database.rf.is_none() && !sizes.nodes.is_empty() {
+            let nodes = sizes.nodes.join(",");
+            database.rf = Some(
+                nodes.parse().map_err(Error::msg).with_context(|| format!("--nodes {nodes}"))?,
+            );
+        }
+        database.after(&config).options(Some(&config.system), sizes.nodes.clone()).map(Some)
+    }
+
+    /// Gives a workload the simulated cluster of these options, and warns of what that leaves out. Returns the whole
+    /// cluster if it is that of a database.
+    pub(super) fn simulate(
+        &self,
+        like: Option<&str>,
+        sizes: &Sizes,
+        file: &mut File,
+    ) -> Result<Option<Options>> {
+        let Some(options) = self.describe(like, sizes, file, !self.zone.is_empty())? else {
+            return self.set_fields(file)?.refuse().map(|()| None);
+        };
+        for note in model(&options, file)?.1 {
+            warn_once(&note);
+        }
+        Ok(Some(options))
+    }
+}
+
+/// Replaces the cluster of a workload by the model of a database. Also returns notes on what that leaves out.
+pub(super) fn model(options: &Options, file: &mut File) -> Result<(Deployment, Vec<String>)> {
+    let deployment = options.deployment().map_err(Error::msg)?;
+    file.like(&deployment.simulated().map_err(Error::msg)?.0)?;
+    file.node_counts().clone_from(&options.counts);
+    // Only a runbook gets the nodes without a replica.
+    let nodes = file
+        .has("runbook")
+        .then(|| file.to_simulated_spec().ok())
+        .flatten()
+        .map_or(0, |workload| workload.config.n);
+    let mut notes = deployment.notes.clone();
+    notes.extend(deployment.simulated_on(nodes).map_err(Error::msg)?.1);
+    if is_server_file(&deployment.system) {
+        notes.extend(load(Path::new(&deployment.system))?.described_store()?.without_run);
+    }
+    Ok((deployment, notes))
+}
+
+/// The cluster of a run that no options of a database describe.
+pub(super) fn deployment_of(workload: &RunSpec) -> Result<Deployment> {
+    Options::of_run(workload).context(NO_RULE)?.deployment().map_err(Error::msg)
+}
+
+const NO_RULE: &str = "Quorate has no rule for this cluster, so it cannot hold it against requirements; expected a database, or a server with [server.quorums]";

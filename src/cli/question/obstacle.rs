@@ -1,0 +1,75 @@
+//! Ends `run`, `torture` and `prove` before their work if no result could be a pass.
+
+use anyhow::{Error, Result};
+use quorate_engine::explain::{Options, Requirements};
+use quorate_engine::runs::judge::gate::Obstacle;
+use quorate_engine::workloads::RunSpec;
+use quorate_output::report::{entry, required, wrap};
+use serde_json::json;
+
+use super::deployment_of;
+use crate::cli::Exit;
+use crate::cli::next::{Next, ended};
+use crate::cli::output::{CiArgs, OutputArgs};
+
+pub(in crate::cli) struct Test<'a> {
+    pub(in crate::cli) workload: &'a RunSpec,
+    /// The whole cluster, if the workload only has a part of it.
+    pub(in crate::cli) cluster: Option<&'a Options>,
+    pub(in crate::cli) required: Option<&'a Requirements>,
+}
+
+impl Test<'_> {
+    fn obstacle(&self) -> Result<Option<Obstacle>> {
+        if self.required.is_none() && self.workload.database.is_none() {
+            return Ok(None);
+        }
+        let deployment = match self.cluster {
+            Some(options) => {
+                options.clone().at_start_of(self.workload).deployment().map_err(Error::msg)?
+            }
+            None => deployment_of(self.workload)?,
+        };
+        Obstacle::find(self.workload, &deployment, self.required).map_err(Error::msg)
+    }
+
+    /// Prints why the test cannot pass, and returns the exit code for that; `None` if it can.
+    pub(in crate::cli) fn report_obstacle(
+        &self,
+        command: &str,
+        ci: &CiArgs,
+        output: OutputArgs,
+    ) -> Result<Option<Exit>> {
+        let Some(Obstacle { headline, unmet }) = self.obstacle()? else { return Ok(None) };
+        let name = &self.workload.name;
+        let mut text = wrap(&headline.to_string(), 0, 2) + "\n" + &wrap(name, 0, 2);
+        if let Some(requirements) = self.required {
+            entry(&mut text, "required", &required(requirements).join(", "));
+        }
+        for (place, missed) in unmet.iter().enumerate() {
+            entry(&mut text, if place == 0 { "missed" } else { "" }, &missed.why);
+        }
+        entry(&mut text, "not tested", "anything, since no test could change this answer");
+        output.print(
+            || json!({ "headline": headline, "workload": name, "unmet": unmet }),
+            || {
+                ended(text.clone(), &headline, |line| {
+                    let line = line.without(&[
+                        "seed",
+                        "time-limit",
+                        "latencies",
+                        "junit",
+                        "markdown",
+                        "html",
+                    ]);
+                    Next::checked(
+                        "This explains it, and looks for a remedy",
+                        &line.for_command("explain")?,
+                    )
+                })
+            },
+        )?;
+        ci.write_result((command, name), &headline, || text);
+        Ok(Some(Exit::of_headline(&headline)))
+    }
+}

@@ -1,0 +1,71 @@
+//! Why a guarantee falls short of a requirement.
+
+use std::fmt;
+
+use super::{Breach, RequiredModel, Weakness, operations};
+use crate::model::promise::{Condition, Promise};
+use crate::model::runbook::Outage;
+use crate::model::topology::Domain;
+use crate::support::wording::{counted, some_of};
+
+#[derive(Debug, Clone)]
+pub(crate) enum Cause {
+    /// What the rule of the database says about the first failure.
+    Weakness(Weakness),
+
+    // Consistency.
+    Weaker {
+        guaranteed: Condition,
+        required: RequiredModel,
+    },
+    /// No clocks agree so well that they order concurrent writes.
+    NeedsPerfectClocks,
+    Breach(Breach),
+
+    // Durability.
+    NoGuarantee(Promise),
+    OlderTimestamp,
+    /// A standby takes over after these nodes have failed.
+    Promotion(Vec<String>),
+    /// A write is on one node only, or a failover rolls it back.
+    TooFewCopies,
+
+    // Availability.
+    /// How many failures reads and writes survive.
+    TooFewNodes {
+        reads: usize,
+        writes: usize,
+    },
+    /// The only zone of this kind, if one is known.
+    TooFewZones(Domain, Option<String>),
+    Outage(Outage),
+}
+
+/// A clause.
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Weakness(weakness) => f.write_str(&weakness.text),
+            Self::Weaker { guaranteed: Condition::NoGuarantee | Condition::WrittenValues, required } => {
+                write!(f, "it guarantees no consistency, but {required} is required")
+            }
+            Self::Weaker { guaranteed, required } => write!(f, "it guarantees {}, not {required}", guaranteed.name()),
+            Self::NeedsPerfectClocks => f.write_str("it is only linearizable with perfect clocks"),
+            Self::Breach(breach) => breach.fmt(f),
+            Self::NoGuarantee(promise) => f.write_str(&promise.because),
+            Self::OlderTimestamp => f.write_str("an acknowledged write is lost if its timestamp is not above that of an earlier write"),
+            Self::Promotion(nodes) => write!(f, "a failover after losing {} can lose acknowledged writes", some_of(nodes)),
+            Self::TooFewCopies => f.write_str("it can lose acknowledged writes"),
+            Self::TooFewNodes { reads, writes } => {
+                let stopped = operations(reads <= writes, writes <= reads).unwrap_or_default();
+                write!(f, "losing {} stops {stopped}", counted(*reads.min(writes) as u64 + 1, "node"))
+            }
+            Self::TooFewZones(domain, None) => write!(f, "no {}s are known", domain.name()),
+            Self::TooFewZones(domain, Some(name)) => write!(f, "every node is in {} {name}", domain.name()),
+            Self::Outage(Outage { step, stops_reads, stops_writes }) => {
+                let stopped = operations(*stops_reads, *stops_writes).unwrap_or_default();
+                write!(f, "{stopped} have no quorum during `{step}`")
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The guarantee that a run is tested for.
+
+use super::parts::nothing_kept;
+use super::{Breach, Cause, Consistency, Failure, Guaranteed};
+use crate::databases::live::Existing;
+use crate::model::promise::{Condition, Hazards, Promise, promise};
+use crate::model::protocol::Configuration;
+use crate::workloads::{RunSpec, promise_for_objects};
+use crate::worlds::Target;
+
+impl RunSpec {
+    /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
+    pub fn promise(&self) -> Promise {
+        promise_for_objects(&self.clients, self.promise_of_store())
+    }
+
+    pub(crate) fn promise_of_store(&self) -> Promise {
+        let promise = self.promise_of_settings();
+        let is_plain = self
+            .database
+            .as_ref()
+            .is_some_and(|database| database.choice().system.behaviour.store.is_some());
+        match self.breach(promise.condition) {
+            Some(breach) => breach.remainder(promise, !self.is_described() && !is_plain),
+            // No check is known for one order of the writes if reads do not say which delete they saw.
+            None if promise.condition == Condition::Regular && self.has_deletes() => {
+                Promise { condition: Condition::WeaklyRegular, ..promise }
+            }
+            None => promise,
+        }
+    }
+
+    fn promise_of_settings(&self) -> Promise {
+        match &self.target {
+            Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
+                self.promise_of_system(real)
+            }
+            Target::Program(program) => program.promise(),
+            Target::Simulated => self.promise_under(self.hazards()),
+        }
+    }
+
+    /// What the settings of a simulated cluster guarantee, in the terms of its database.
+    pub(crate) fn promise_under(&self, hazards: Hazards) -> Promise {
+        let config = &*self.at_start(&self.config);
+        let Some(like) = &self.like else { return promise(config, hazards) };
+        let mut promise = match &self.database {
+            Some(database) => database.choice().promise_of(config, like.differences, hazards),
+            None => like.differences.apply(promise(config, hazards)),
+        };
+        if config.levels.is_none() {
+            promise.remedy = like.remedies.to_string();
+        }
+        promise
+    }
+
+    /// The model of the replicas that deletes or events happen to.
+    fn replicas_under_events(&self) -> Option<Configuration> {
+        (self.has_deletes() || self.has_store_events())
+            .then(|| self.modelled_config().or_else(|| self.store()))?
+    }
+
+    fn breach(&self, condition: Condition) -> Option<Breach> {
+        self.breach_on(&self.replicas_under_events()?, condition, self.buffers_writes())
+    }
+
+    /// Whether its deletes or events end a guarantee of its settings. No data centre then has one of its own.
+    pub fn is_weakened_by_events(&self) -> bool {
+        self.breach(self.promise_of_settings().condition).is_some()
+    }
+
+    /// The first step of its runbook that stops operations.
+    pub(crate) fn outage(&self) -> Option<Cause> {
+        self.runbook()?.outage(&self.replicas_under_events()?).map(Cause::Outage)
+    }
+
+    /// What holds under its own faults. Only the rule of a database can tell what further failures would do.
+    pub(crate) fn guaranteed(&self) -> Guaranteed {
+        let of_settings = self.promise_of_settings();
+        let mut calm = self.clone();
+        calm.lifecycle.runbook = None;
+        let is_weaker = of_settings.condition < calm.promise_of_settings().condition;
+        let breach =
+            self.breach(of_settings.condition).or(is_weaker.then_some(Breach::Hazard(of_settings)));
+        let promise = self.promise();
+        Guaranteed {
+            consistency: Consistency {
+                condition: promise.condition,
+                needs_clocks: self.needs_clocks(),
+                breach: breach.filter(Breach::is_of_runbook),
+            },
+            durability: Vec::from_iter(nothing_kept(&promise)),
+            availability: Vec::from_iter(self.outage().map(|cause| (Failure::Assumed, cause))),
+        }
+    }
+}

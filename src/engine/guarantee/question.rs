@@ -1,0 +1,106 @@
+//! The clients and the faults that an answer is for.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+
+use super::Breach;
+use crate::databases::settings::{DatabaseSettings, Growth};
+use crate::model::nemesis::FaultKind;
+use crate::model::promise::{Condition, Hazards};
+use crate::model::protocol::Object;
+use crate::model::runbook::Outage;
+use crate::model::uses::{Method, Omission};
+use crate::workloads::RunSpec;
+
+/// The circumstances that an answer is for.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Question {
+    /// The faults to assume besides partitions and processes that die.
+    pub hazards: Hazards,
+    /// The region of all clients; `None` if they are everywhere.
+    pub clients_in: Option<String>,
+    /// The probability that each node is down.
+    pub failure: Option<Vec<f64>>,
+    /// The run whose clients and faults are meant. It is only read, and this type is promised to be safe to unwind.
+    pub(crate) workload: Option<Arc<AssertUnwindSafe<RunSpec>>>,
+}
+
+impl Question {
+    /// The clients and the faults of a run.
+    #[doc(hidden)]
+    pub fn of(workload: &RunSpec) -> Self {
+        let mut hazards = workload.hazards_of_faults();
+        if workload.is_real() {
+            // The model of a database has registers, even if its clients use logs or queues.
+            hazards.object = Object::Register;
+        }
+        hazards.wiped |= workload.fault_that_clears_memory().is_some();
+        Self {
+            hazards,
+            workload: Some(Arc::new(AssertUnwindSafe(workload.clone()))),
+            ..Self::default()
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn has_runbook(&self) -> bool {
+        self.workload.as_ref().is_some_and(|workload| workload.runbook().is_some())
+    }
+
+    /// The faults that theory does not model.
+    #[doc(hidden)]
+    pub fn omissions(&self) -> Vec<Omission> {
+        self.workload.iter().flat_map(|workload| workload.omitted_faults(Method::Theory)).collect()
+    }
+
+    /// Sentences on how the faults were read, and on those that the answer leaves out.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let start = self.workload.as_ref().and_then(|workload| workload.start_in_words());
+        let clauses = start
+            .into_iter()
+            .chain(self.omissions().iter().map(Omission::to_string))
+            .collect::<Vec<_>>();
+        clauses.iter().map(|clause| crate::support::wording::capitalised(clause) + ".").collect()
+    }
+
+    /// What deletes and the events of a store's life do to settings that otherwise guarantee `condition`.
+    pub(super) fn events(
+        &self,
+        choice: &DatabaseSettings<'_>,
+        condition: Condition,
+    ) -> Result<(Option<Breach>, Option<Outage>), String> {
+        let Some(workload) =
+            self.workload.as_ref().filter(|run| run.has_store_events() || run.has_deletes())
+        else {
+            return Ok((None, None));
+        };
+        let behaviour = &choice.system.behaviour;
+        let config = if behaviour.protocol.is_some() {
+            workload.config.clone()
+        } else if matches!(behaviour.growth, Growth::Repaired(_)) {
+            let start = workload.runbook().map(|runbook| runbook.start().0.ring.replication_factor);
+            if let Some(factor) = start.filter(|factor| *factor != choice.n()) {
+                return Err(format!(
+                    "the runbook is for {factor} replicas, not for {}",
+                    choice.n()
+                ));
+            }
+            workload.model_of(choice)?
+        } else {
+            return match workload
+                .faults()
+                .find(|fault| FaultKind::STORE_EVENTS.contains(&fault.kind))
+            {
+                Some(fault) => Err(format!(
+                    "the fault {} needs a quorum store, such as cassandra, but {} is none",
+                    fault.kind.name, choice.system.name
+                )),
+                None => Ok((None, None)),
+            };
+        };
+        let buffers_writes = choice.model()?.differences.buffers_writes;
+        let outage = workload.runbook().and_then(|runbook| runbook.outage(&config));
+        Ok((workload.breach_on(&config, condition, buffers_writes), outage))
+    }
+}

@@ -1,0 +1,91 @@
+//! The headlines that follow from theory alone: that of a gate, and that of a test which need not begin.
+
+use super::Headline;
+use crate::cluster::{Deployment, Unknown};
+use crate::explain::{Asked, Conclusion, Outcome, Question, Requirements, Severity, Unmet};
+use crate::support::wording::counted;
+use crate::workloads::RunSpec;
+
+/// A headline states so many assumptions.
+const STATED_MAX: usize = 3;
+
+/// The end of a headline that states assumptions; empty if there are none.
+pub fn assuming(all: &[Unknown]) -> String {
+    let shown: Vec<&str> = all.iter().take(STATED_MAX).map(|one| &one.assumed[..]).collect();
+    let text = match (&shown[..], all.len() - shown.len()) {
+        ([], _) => return String::new(),
+        ([first @ .., last], 0) if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        (_, 0) => shown.join(", "),
+        (_, more) => {
+            format!("{}, with {}", shown.join(", "), counted(more as u64, "more assumption"))
+        }
+    };
+    format!(", assuming that {text}")
+}
+
+#[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
+pub fn headline(conclusion: &Conclusion) -> Headline {
+    let assuming = assuming(conclusion.assumed());
+    match conclusion.outcome() {
+        Outcome::Passed(text) => Headline::holds(format!("{text}{assuming}")),
+        Outcome::Failed(text) => Headline::violated(format!("{text}{assuming}"), false),
+        Outcome::Inconclusive(open) => {
+            let Unknown { assumed, remedy, .. } = &open[0];
+            let place =
+                open[0].cause.as_ref().map_or(String::new(), |(origin, _)| format!(" ({origin})"));
+            Headline::inconclusive(format!("it is unknown whether {assumed}{place}; {remedy}"))
+        }
+    }
+}
+
+/// Why a test cannot pass, whatever it would find.
+#[derive(Debug, Clone)]
+pub struct Obstacle {
+    pub headline: Headline,
+    pub unmet: Vec<Unmet>,
+}
+
+impl Obstacle {
+    /// Holds the cluster of a run against requirements, as `explain` does. The run then only has to test the guarantee.
+    pub fn find(
+        workload: &RunSpec,
+        deployment: &Deployment,
+        requirements: Option<&Requirements>,
+    ) -> Result<Option<Self>, String> {
+        let Some(required) = requirements else { return Self::of_simulation(deployment) };
+        let question = &Question::of(workload);
+        let review = &deployment.survey(question)?;
+        let asked = &Asked { requirements, ..Asked::default() };
+        let answers = deployment.answers(review, question, asked)?;
+        let of_gate = deployment.conclude(review, &answers, question, asked).as_ref().map(headline);
+        if let Some(headline) = of_gate.filter(|headline| !headline.as_expected) {
+            return Ok(Some(Self { headline, unmet: answers.unmet.unwrap_or_default().concat() }));
+        }
+        // A vendor may document less than its settings allow, and only that would be tested.
+        let untested = required.unmet_by(&workload.guaranteed());
+        Ok((!untested.is_empty()).then(|| Self {
+            headline: Headline::inconclusive(format!(
+                "this run can only test {}",
+                workload.promise().condition.name()
+            )),
+            unmet: Vec::new(),
+        }))
+    }
+
+    /// The simulator has a live node for each replica, so it would pass a cluster that cannot serve its clients.
+    fn of_simulation(deployment: &Deployment) -> Result<Option<Self>, String> {
+        let review = deployment.survey(&Question::default())?;
+        let mut weaknesses = review
+            .groups
+            .iter()
+            .filter(|group| !group.is_only_needed)
+            .flat_map(|group| &group.weaknesses);
+        Ok(weaknesses.find(|weakness| weakness.severity == Severity::Stopped).map(|stopped| Self {
+            headline: Headline::inconclusive(format!(
+                "nothing can be tested, since {}",
+                stopped.text
+            )),
+            unmet: Vec::new(),
+        }))
+    }
+}
