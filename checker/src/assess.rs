@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::anomaly::Anomaly;
 use crate::certificate::{Certificate, KeyProof};
+use crate::effort::Exhausted;
 use crate::gap::Gap;
 use crate::hierarchy::Consistency;
 use crate::recorded::{Decision, Finding, KeyResult, LoadedHistory};
@@ -129,7 +130,7 @@ impl Assessment {
                             key.why
                         }
                         OutOf::Steps if gave_up.steps == 0 => "not everything was read in the end",
-                        OutOf::Steps | OutOf::Memory => "the budget ran out",
+                        OutOf::Steps | OutOf::Memory => Exhausted::WHY,
                     };
                     assessment.add_undecided(why);
                 }
@@ -281,6 +282,13 @@ impl Assessment {
             _ if self.keys == 0 => Conclusion::Inconclusive(&Gap::NoOperations),
             _ => Conclusion::Pass(Pass(())),
         }
+    }
+
+    /// Whether it is undecided because the budget ran out.
+    #[doc(hidden)]
+    pub fn is_out_of_budget(&self) -> bool {
+        // The released `Decision` has only a text for its reason, so one constant stands for this reason everywhere.
+        self.conclusion() == Conclusion::Undecided(Exhausted::WHY)
     }
 
     /// The number of keys.

@@ -12,7 +12,7 @@ use quorate_checker::{
     LoadedHistory, Object, Syntax, Verdict,
 };
 use quorate_engine::runs::judge::{
-    CheckedProperty, Examined, Headline, Until, combined, examine, of_files,
+    CheckedFiles, CheckedProperty, Examined, Headline, Mark, Until, combined, examine,
 };
 use quorate_engine::runs::source::client_logs;
 use quorate_engine::runs::store::RunDir;
@@ -179,15 +179,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
         // `rest` is gone by now, so nothing is copied.
         let results = Arc::make_mut(&mut results);
         match checked {
-            Ok(mut checked) => {
-                if checked.headline.met().is_none()
-                    && let Some(failure) = args.failure_of_run(path)
-                {
-                    results.failed_run.get_or_insert_with(|| failure.clone());
-                    checked.headline = failure;
-                }
-                results.add(checked);
-            }
+            Ok(checked) => results.add(checked, args.failure_of_run(path)),
             Err(error) if args.files.len() == 1 => {
                 return Err(error);
             }
@@ -214,7 +206,7 @@ fn check_merged(args: &CheckArgs, limits: Limits) -> Result<Exit> {
     let (recorded, format) = while_reading(|over| rest.give_up(over), read)?;
     let loaded = Loaded::new(recorded, format);
     let mut results = Results::default();
-    results.add(check_loaded(args, &name, &loaded, limits)?);
+    results.add(check_loaded(args, &name, &loaded, limits)?, None);
     results.print(&as_one, limits.over())
 }
 
@@ -232,67 +224,56 @@ pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
 /// The results of the files so far.
 #[derive(Clone, Default)]
 struct Results {
-    /// The last one.
-    headline: Option<Headline>,
-    /// The first run that has failed in a way which its values do not show.
-    failed_run: Option<Headline>,
-    grounds: Vec<(CheckedProperty, Assessment)>,
+    files: CheckedFiles,
     texts: String,
     documents: Vec<Value>,
 }
 
 impl Results {
-    fn add(&mut self, Checked { headline, text, mut json, grounds }: Checked) {
+    fn add(
+        &mut self,
+        Checked { headline, text, mut json, grounds }: Checked,
+        failure_of_run: Option<Headline>,
+    ) {
+        let headline = self.files.add(headline, grounds, failure_of_run);
         json["headline"] = json!(headline);
         self.documents.push(json);
         self.texts += &text;
-        self.headline = Some(headline);
-        self.grounds.push(grounds);
     }
 
     /// Prints all results. The worst one determines the exit code.
     fn print(self, args: &CheckArgs, over: Option<&str>) -> Result<Exit> {
-        let unreadable = args.files.len() - self.grounds.len();
-        let headline = match args.files.len() {
-            1 => self.headline,
-            _ => match of_files(&self.grounds, unreadable, over) {
-                Some(violation) if violation.exit_code() == 1 => Some(violation),
-                other => self.failed_run.or(other),
-            },
-        };
-        let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
-        let may_be_parts = self.grounds.len() > 1
+        let unreadable = args.files.len() - self.files.count();
+        let headline = self.files.headline(unreadable, over);
+        let summary = (self.files.count() > 0).then(|| wrap(&headline.to_string(), 0, 2) + "\n");
+        let may_be_parts = self.files.count() > 1
             && !args.separately
             && args.files.iter().all(|path| quorate_engine::runs::source::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
         let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
-        // A file that cannot be read must not leave a report that passes.
-        let is_clear = |it: &Headline| unreadable == 0 || it.exit_code() != 0;
-        let judged = headline
-            .clone()
-            .filter(is_clear)
-            .unwrap_or_else(|| Headline::inconclusive("a history cannot be read"));
-        args.ci.write_result(("check", "histories"), &judged, || text.clone());
+        let is_out_of_budget = over.is_none() && self.files.is_out_of_budget();
+        args.ci.write_result(("check", "histories"), &headline, || text.clone());
         args.output.print_serialized(
             || documents_json(&self.documents),
-            || ended(text, &judged, |line| args.next(&line, &judged)),
+            || ended(text, &headline, |line| args.next(&line, &headline, is_out_of_budget)),
         )?;
-        Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
-            Some(Exit::NotAsExpected) => Exit::NotAsExpected,
-            _ if unreadable > 0 => Exit::BadInput,
-            exit => exit.unwrap_or(Exit::BadInput),
+        Ok(match Exit::of_headline(&headline) {
+            Exit::Unknown if unreadable > 0 => Exit::BadInput,
+            exit => exit,
         })
     }
 }
 
 impl CheckArgs {
-    fn next(&self, line: &Retyped, headline: &Headline) -> Option<Next> {
-        match (headline.reason(), &self.files[..]) {
-            (Some(why), _) if why.contains("budget") => for_budget(line, self.budget.budget),
-            (None, [file]) if file.is_file() && self.condition.is_linearizable() => Next::checked(
-                "This draws the violation",
-                &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
-            ),
+    fn next(&self, line: &Retyped, headline: &Headline, is_out_of_budget: bool) -> Option<Next> {
+        match (headline.mark, &self.files[..]) {
+            (Mark::Inconclusive, _) if is_out_of_budget => for_budget(line, self.budget.budget),
+            (Mark::Violated, [file]) if file.is_file() && self.condition.is_linearizable() => {
+                Next::checked(
+                    "This draws the violation",
+                    &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
+                )
+            }
             _ => None,
         }
     }
@@ -311,7 +292,7 @@ impl Rest {
     pub(super) fn give_up(self, over: &str) -> u8 {
         let mut results = Arc::unwrap_or_clone(self.results);
         for path in &self.args.files[self.place..] {
-            results.add(not_read(path, over));
+            results.add(not_read(path, over), None);
         }
         results.print(&self.args, Some(over)).map_or(255, Exit::code)
     }

@@ -6,12 +6,13 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_engine::runs::judge::{Headline, Mark};
+use quorate_engine::runs::judge::Mark;
 use quorate_engine::runs::record::Recorder;
+use quorate_engine::runs::replay::{self, Replayed};
 use quorate_engine::runs::run::simulate_with;
-use quorate_engine::runs::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
+use quorate_engine::runs::store::{Compared, Comparison, RunDir, RunInfo};
 use quorate_engine::worlds::{WorldKind, sim};
-use quorate_output::report::{counted, wrap};
+use quorate_output::report::wrap;
 use serde_json::json;
 
 use super::Exit;
@@ -28,8 +29,6 @@ the stored history is checked instead.
 
 Exit codes: 0 identical history, 1 different history, 2 nothing to compare, or
 made by another revision.";
-
-const CHANGED: &str = "Different history: its SHA-256 is not the recorded one";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -54,20 +53,10 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
         );
     }
     let compared = repeat(&dir, &info, args.output.hides_progress())?;
-    let mut headline = headline(&compared, &info);
     let build = dir.build()?;
-    let mut checked = None;
-    if goes_on_reading(&dir, &info, &build, &compared)? {
-        headline = identical_beginning(&compared);
-    }
-    if headline.mark == Mark::Violated && !build.has_this_simulator() {
-        if info.status != Status::Running && dir.history_digest()? != info.digest {
-            headline = Headline::violated(CHANGED, false);
-        } else {
-            headline = Headline::inconclusive(other_simulator(&build));
-            checked = Some(check_run(&dir)?);
-        }
-    }
+    let Replayed { headline, needs_other_simulator } =
+        Replayed::of(&dir, &info, &build, &compared)?;
+    let checked = needs_other_simulator.then(|| check_run(&dir)).transpose()?;
     let json = || {
         json!({
             "headline": headline,
@@ -143,68 +132,5 @@ impl Write for Counting<'_> {
 
 /// Why simulating a run again does not give its history, as a clause; `None` if it does.
 pub(super) fn why_not_repeatable(dir: &RunDir) -> Result<Option<String>> {
-    let (info, build) = (dir.info()?, dir.build()?);
-    let repeats = build.has_this_simulator()
-        || repeat(dir, &info, true).is_ok_and(|again| headline(&again, &info).mark == Mark::Holds);
-    Ok((!repeats).then(|| other_simulator(&build)))
-}
-
-/// Whether the whole history of another build was repeated, after which this one has further final reads. It waits for
-/// replicas under more guarantees than releases up to 0.2.0 did.
-fn goes_on_reading(
-    dir: &RunDir,
-    info: &RunInfo,
-    build: &Build,
-    compared: &Compared,
-) -> Result<bool> {
-    let has_ended = compared.difference.as_ref().is_some_and(|(recorded, _)| recorded.is_empty());
-    let is_of_another = build.commit.as_deref() != Some(quorate_engine::support::version::commit());
-    Ok(has_ended
-        && is_of_another
-        && info.status == Status::Finished
-        && dir.history_digest()? == info.digest)
-}
-
-#[expect(clippy::disallowed_methods, reason = "this is about the simulator")]
-fn identical_beginning(compared: &Compared) -> Headline {
-    let lines = counted(compared.same, "line");
-    Headline::holds(format!("Identical history: all {lines}, after which this version reads again"))
-}
-
-fn other_simulator(build: &Build) -> String {
-    format!(
-        "revision {} of the simulator made this run, and revision {} cannot repeat it",
-        build.simulator,
-        sim::REVISION
-    )
-}
-
-/// Whether the replayed history is identical, as far as it was recorded.
-#[expect(clippy::disallowed_methods, reason = "this is about the simulator")]
-fn headline(compared: &Compared, info: &RunInfo) -> Headline {
-    let (lines, seed) = (counted(compared.same, "line"), info.seed);
-    let is_cut_short = match (&compared.difference, info.status) {
-        // The histories must match up to the stop, at which all faults were healed at once.
-        (Some(_), Status::Interrupted) => compared.same >= info.stopped_at.map_or(0, u64::from),
-        // The run was killed, so its history may end anywhere, even in the middle of a line.
-        (Some((recorded, _)), Status::Running) => !recorded.ends_with('}'),
-        (None, Status::Running | Status::Interrupted) => true,
-        (_, Status::Finished) => false,
-    };
-    match &compared.difference {
-        _ if is_cut_short && compared.same == 0 => {
-            Headline::inconclusive("the run was stopped before it recorded anything")
-        }
-        _ if is_cut_short => {
-            Headline::holds(format!("Identical history: {lines} up to where the run was stopped"))
-        }
-        None if compared.digest == info.digest => {
-            Headline::holds(format!("Identical history: seed {seed} reproduces {lines}"))
-        }
-        None => Headline::violated(CHANGED, false),
-        Some(_) => {
-            let text = format!("Different history: only the first {lines} match");
-            Headline::violated(text, false)
-        }
-    }
+    replay::why_not_repeatable(dir, |info| repeat(dir, info, true))
 }

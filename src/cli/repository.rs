@@ -124,7 +124,7 @@ impl RepositoryArgs {
         };
         if let Some(path) = shown.junit {
             path.write_view(|| {
-                Document::new(&linted.verdict(), Caveats::NONE)
+                Document::new(&linted.report.headline(), Caveats::NONE)
                     .with_body(&linted.text())
                     .junit(("explain", "repository"))
             });
@@ -146,13 +146,13 @@ impl RepositoryArgs {
                 if is_page {
                     linted.markdown()
                 } else {
-                    ended(linted.text(), &linted.verdict(), accept)
+                    ended(linted.text(), &linted.report.headline(), accept)
                 }
             },
         )?;
         if self.annotations {
             print(&linted.annotations())?;
         }
-        Ok(Exit::of_headline(&linted.verdict()))
+        Ok(Exit::of_headline(&linted.report.headline()))
     }
 }

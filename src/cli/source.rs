@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use quorate_checker::{
-    Assessment, Consistency, Gap, HistoryOptions, LoadedHistory, Property, ReadOptions, Syntax,
-};
+use quorate_checker::{Assessment, HistoryOptions, LoadedHistory, Property, ReadOptions, Syntax};
+use quorate_engine::runs::judge::{assess_recorded, has_open_end};
 use quorate_engine::runs::source::Source;
 
 use super::interrupt::is_over;
@@ -39,24 +38,8 @@ impl Loaded {
 
     /// Completes the results for its keys by everything that is known about its evidence.
     pub(super) fn assess(&self, keys: Assessment, property: Property) -> Assessment {
-        // Replicas that differ at the end of such a run may still have caught up.
-        if property == Property::Consistency(Consistency::Convergence)
-            && has_open_end(&self.run.gaps)
-        {
-            return Assessment::default().with(self.run.gaps.clone());
-        }
-        keys.on(&self.recorded, property).with(self.run.gaps.clone())
+        assess_recorded(keys, &self.recorded, property, &self.run.gaps)
     }
-}
-
-/// Whether a run with these gaps has ended before all its nodes had caught up.
-fn has_open_end(gaps: &[Gap]) -> bool {
-    gaps.iter().any(|gap| {
-        matches!(
-            gap,
-            Gap::Unfinished | Gap::Stopped { .. } | Gap::NoResponse { .. } | Gap::Behind { .. }
-        )
-    })
 }
 
 /// Reads a history. Errors name the file.

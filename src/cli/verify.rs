@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::{
-    Assessment, Budget, Certificate, CertificateError, CertifiedReading, Conclusion, Datum,
-    FailedCas, Isolation, LoadedHistory, NilRead, Object, Property, Verdict,
+    Assessment, Budget, Certificate, CertifiedReading, Datum, FailedCas, LoadedHistory, NilRead,
+    Object, Property, Verdict,
 };
-use quorate_engine::runs::judge::{Headline, Mark};
+use quorate_engine::runs::judge::{KeyCounts, Mark, of_certificate};
 use quorate_output::report::wrap;
 use serde_json::json;
 
@@ -64,64 +64,6 @@ impl VerifyArgs {
                 quorate_engine::support::escape::shell_path(&self.history)
             ),
         }
-    }
-}
-
-/// The number of keys by verdict.
-struct Counts {
-    valid: usize,
-    invalid: usize,
-    unknown: usize,
-}
-
-impl Counts {
-    fn of(certificate: &Certificate) -> Self {
-        let count = |verdict: Verdict| {
-            certificate.keys.iter().filter(|key| key.proof.verdict() == verdict).count()
-        };
-        Self {
-            valid: count(Verdict::Valid),
-            invalid: count(Verdict::Invalid),
-            unknown: count(Verdict::Unknown),
-        }
-    }
-}
-
-/// Whether the certificate is correct, and what it proves.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "this is about the certificate; its caller applies the gaps"
-)]
-fn headline(
-    verified: &Result<Verdict, CertificateError>,
-    isolation: Option<Isolation>,
-    counts: &Counts,
-) -> Headline {
-    let Counts { valid, invalid, unknown } = *counts;
-    let all = valid + invalid + unknown;
-    match (verified, isolation) {
-        _ if all == 0 => {
-            Headline::inconclusive("the certificate has no keys, so it proves nothing")
-        }
-        (Err(rejection), _) => Headline::violated(format!("Rejected: {rejection}"), false),
-        (Ok(Verdict::Valid), Some(level)) => {
-            Headline::holds(format!("The certificate proves that {level} holds"))
-        }
-        (Ok(Verdict::Invalid), Some(level)) => {
-            Headline::holds(format!("The certificate proves that {level} is violated"))
-        }
-        _ if all == 1 && unknown == 0 => {
-            let verdict = if invalid > 0 { Verdict::Invalid } else { Verdict::Valid };
-            let verdict = verdict.name();
-            Headline::holds(format!("The certificate proves that the history is {verdict}"))
-        }
-        _ if invalid > 0 => Headline::holds(format!(
-            "The certificate proves that {invalid} of {all} keys are invalid"
-        )),
-        _ if unknown > 0 => Headline::inconclusive(format!(
-            "the certificate leaves {unknown} of {all} keys undecided, and is correct for the others"
-        )),
-        _ => Headline::holds(format!("The certificate proves that all {all} keys are valid")),
     }
 }
 
@@ -181,14 +123,10 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let verified = loaded.recorded.verify(&certificate).or_else(|rejection| {
         verified_by_lines(args, &certificate, &loaded.recorded).ok_or(rejection)
     });
-    let counts = Counts::of(&certificate);
-    let headline = headline(&verified, certificate.isolation, &counts);
+    let counts = KeyCounts::of(&certificate);
     let property = certificate.isolation.map_or(Property::Specification, Property::Isolation);
     let assessment = loaded.assess(Assessment::of_certificate(&certificate), property);
-    let headline = match assessment.conclusion() {
-        Conclusion::Inconclusive(gap) if verified.is_ok() => Headline::inconclusive(gap),
-        _ => headline,
-    };
+    let headline = of_certificate(&verified, certificate.isolation, counts, &assessment);
     let json = || {
         json!({
             "headline": headline,

@@ -3,6 +3,7 @@
 pub mod judge;
 pub mod life;
 pub mod record;
+pub mod replay;
 pub mod run;
 pub mod source;
 pub mod store;

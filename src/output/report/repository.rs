@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use quorate_engine::databases::manifests::NO_CLUSTER;
-use quorate_engine::explain::{Examined, Finding, Gate, Level, Report, State};
-use quorate_engine::runs::judge::Headline;
+use quorate_engine::databases::manifests::Skip;
+use quorate_engine::explain::{Examined, Finding, Level, Report, State};
 use quorate_engine::support::escape;
 use quorate_engine::support::wording::{abridged, capitalised, counted};
 use serde_json::{Value, json};
@@ -21,10 +20,6 @@ pub struct Linted<'a> {
     /// What was required, in words.
     pub required: &'a str,
     pub is_detailed: bool,
-}
-
-fn place(finding: &Finding) -> String {
-    format!("{}:{}", finding.path, finding.line)
 }
 
 /// What happens, and to which data.
@@ -77,54 +72,6 @@ fn in_short(cluster: &Examined) -> String {
 }
 
 impl Linted<'_> {
-    #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
-    pub fn verdict(&self) -> Headline {
-        let report = self.report;
-        let clusters = match report.gate() {
-            Gate::Failed { first, count } => {
-                let new = if report.has_base { "new " } else { "" };
-                let noun = if count == 1 { "weakness, at" } else { "weaknesses, the first at" };
-                return Headline::violated(format!("{count} {new}{noun} {}", place(first)), false);
-            }
-            Gate::Unknown(first) => {
-                return Headline::inconclusive(format!("{}: {}", place(first), first.text));
-            }
-            Gate::NoCluster => {
-                return Headline::inconclusive(
-                    if report.skipped.iter().any(|(_, why)| why.contains("is a single server")) {
-                        "no cluster was found, only single servers; to check one anyway, give its file to --from"
-                    } else if report
-                        .skipped
-                        .iter()
-                        .any(|(_, why)| why.contains("settings of clients"))
-                    {
-                        "no cluster was found, only clients; add the files of their servers, or describe these as TOML (docs/validate.md)"
-                    } else {
-                        "no cluster was found that Quorate reads, and single servers do not count; docs/validate.md lists what is read, and shows how to describe any other cluster as TOML"
-                    },
-                );
-            }
-            Gate::Passed { clusters: 0 } => {
-                return Headline::holds("No new finding, but no cluster was checked");
-            }
-            Gate::Passed { clusters } => counted(clusters as u64, "cluster"),
-        };
-        let is_accepted =
-            |it: &&Finding| it.level != Level::Advice && matches!(it.state, State::Accepted(_));
-        let accepted = match report.findings.iter().filter(is_accepted).count() as u64 {
-            0 => String::new(),
-            count => format!(", apart from {}", counted(count, "accepted finding")),
-        };
-        let assuming = if report.clusters.iter().any(|it| !it.assumed.is_empty()) {
-            ", with the assumptions below"
-        } else {
-            ""
-        };
-        let text =
-            if report.has_base { "No new weakness in" } else { "All requirements are met by" };
-        Headline::holds(format!("{text} {clusters}{accepted}{assuming}"))
-    }
-
     fn open(&self) -> impl Iterator<Item = &Finding> {
         self.report.findings.iter().filter(|it| it.state == State::Open)
     }
@@ -140,15 +87,15 @@ impl Linted<'_> {
             lines
         };
         let accepted = |it: &Finding| match &it.state {
-            State::Accepted(reason) => Some(format!("{} {}; {reason}", place(it), clause(it))),
+            State::Accepted(reason) => Some(format!("{} {}; {reason}", it.place(), clause(it))),
             _ => None,
         };
         let old = findings
             .iter()
             .filter(|it| it.state == State::Old && (self.is_detailed || it.level != Level::Advice));
-        let (others, named): (Vec<_>, Vec<_>) = skipped
-            .iter()
-            .partition(|(_, why)| why == NO_CLUSTER && !self.is_detailed && skipped.len() > 3);
+        let (others, named): (Vec<_>, Vec<_>) = skipped.iter().partition(|(_, why)| {
+            *why == Skip::NoCluster && !self.is_detailed && skipped.len() > 3
+        });
         let mut skipped =
             cut(named.iter().map(|(path, why)| format!("{path}: {why}")).collect(), LISTED_MAX);
         if !others.is_empty() {
@@ -163,7 +110,7 @@ impl Linted<'_> {
             ("accepted", cut(findings.iter().filter_map(accepted).collect(), LISTED_MAX)),
             (
                 "not new",
-                cut(old.map(|it| format!("{} {}", place(it), clause(it))).collect(), LISTED_MAX),
+                cut(old.map(|it| format!("{} {}", it.place(), clause(it))).collect(), LISTED_MAX),
             ),
             ("skipped", skipped),
             ("notes", cut(notes.clone(), LISTED_MAX)),
@@ -171,12 +118,12 @@ impl Linted<'_> {
     }
 
     pub fn text(&self) -> String {
-        let mut out = wrap(&escape::line(&self.verdict().to_string()), 0, 2) + "\n";
+        let mut out = wrap(&escape::line(&self.report.headline().to_string()), 0, 2) + "\n";
         for finding in self.open() {
             let _ = writeln!(
                 out,
                 "{}: {} [{}]",
-                escape::line(&place(finding)),
+                escape::line(&finding.place()),
                 word(finding.level),
                 finding.rule
             );
@@ -195,13 +142,13 @@ impl Linted<'_> {
     }
 
     pub fn markdown(&self) -> String {
-        let mut out = format!("# {}\n\n", escape::markdown(&self.verdict().to_string()));
+        let mut out = format!("# {}\n\n", escape::markdown(&self.report.headline().to_string()));
         if self.open().next().is_some() {
             out += "| where | kind | what | fix |\n|---|---|---|---|\n";
         }
         for finding in self.open() {
             let cells = [
-                place(finding),
+                finding.place(),
                 format!("{}: {}", word(finding.level), finding.rule),
                 clause(finding),
                 finding.fix.clone(),
@@ -219,9 +166,11 @@ impl Linted<'_> {
 
     pub fn json(&self) -> Value {
         let Report { clusters, findings, skipped, notes, .. } = self.report;
-        let skipped: Vec<Value> =
-            skipped.iter().map(|(path, why)| json!({ "path": path, "why": why })).collect();
-        json!({ "verdict": self.verdict(), "required": self.required, "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
+        let skipped: Vec<Value> = skipped
+            .iter()
+            .map(|(path, why)| json!({ "path": path, "why": why.to_string() }))
+            .collect();
+        json!({ "verdict": self.report.headline(), "required": self.required, "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
     }
 
     /// Commands for a workflow of GitHub, which shows each at its line of a pull request.

@@ -10,7 +10,7 @@ use walkdir::{DirEntry, WalkDir};
 
 use crate::databases::manifests::repository::{BYTES_MAX, extension, file_name};
 use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{self, Cluster, Input, native};
+use crate::databases::manifests::{self, Cluster, Input, Skip, native};
 use crate::explain::file;
 use crate::support::sort::StableSort as _;
 use crate::support::wording::some_of;
@@ -24,7 +24,7 @@ pub struct Checkout {
     /// The folder that all paths begin in; empty for listed files.
     root: PathBuf,
     pub(super) clusters: Vec<Cluster>,
-    pub(super) skipped: Vec<(String, String)>,
+    pub(super) skipped: Vec<(String, Skip)>,
 }
 
 /// The text of a file. The error says why it is not read.
@@ -67,10 +67,7 @@ impl Checkout {
             let is_folder = entry.depth() > 0 && entry.file_type().is_dir();
             let is_foreign = is_folder && FOREIGN.iter().any(|name| entry.file_name() == *name);
             if is_foreign && entry.file_name() == "vendor" {
-                skipped.push((
-                    relative(entry.path()),
-                    "tools fetch or build what is in this folder".to_owned(),
-                ));
+                skipped.push((relative(entry.path()), Skip::Vendored));
             }
             !(is_foreign || is_folder && other.as_deref() == Some(entry.path()))
         };

@@ -15,6 +15,7 @@ use serde::Serialize;
 pub use self::accepted::Accepted;
 pub use self::checkout::Checkout;
 use super::{Question, Requirements};
+use crate::databases::manifests::Skip;
 
 /// How much a finding counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -64,6 +65,13 @@ pub struct Finding {
     gravity: usize,
 }
 
+impl Finding {
+    /// Such as `kafka/orders.yaml:7`.
+    pub fn place(&self) -> String {
+        format!("{}:{}", self.path, self.line)
+    }
+}
+
 /// A cluster that was found.
 #[derive(Debug, Clone, Serialize)]
 pub struct Examined {
@@ -84,7 +92,7 @@ pub struct Report {
     /// The open ones first, and of these the worst.
     pub findings: Vec<Finding>,
     /// Each path with its reason.
-    pub skipped: Vec<(String, String)>,
+    pub skipped: Vec<(String, Skip)>,
     pub notes: Vec<String>,
     pub has_base: bool,
     /// Whether it is no news, and no mistake, if no cluster can be checked.
@@ -136,7 +144,7 @@ impl Lint<'_> {
         let mut findings = Vec::new();
         for (cluster, judged) in head.clusters.iter().zip(results.collect::<Vec<_>>()) {
             let Some(judged) = judged else {
-                let why = format!("{} is a single server, as for development", cluster.name);
+                let why = Skip::SingleServer(cluster.name.clone());
                 report.skipped.push((cluster.path.clone(), why));
                 continue;
             };

@@ -119,7 +119,7 @@ fn why_inconclusive(assessment: &Assessment, over: Option<&str>) -> String {
 
 /// One headline for several histories, each with its property and assessment, and `unreadable` further ones. `over`
 /// says what ended the check early. `None` if there are no results.
-pub fn of_files(
+pub(super) fn of_files(
     files: &[(CheckedProperty, Assessment)],
     unreadable: usize,
     over: Option<&str>,

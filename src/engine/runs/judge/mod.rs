@@ -1,6 +1,8 @@
 //! Judges a run against the guarantee of its configuration: the headline and the evidence behind it.
 
 mod beyond_values;
+mod certificate;
+mod checked_files;
 mod corruption;
 mod data_centres;
 mod decision;
@@ -19,6 +21,7 @@ mod history;
 mod last_reads;
 mod nodes;
 mod objects;
+mod repository;
 mod separate;
 mod staleness;
 mod summary;
@@ -52,6 +55,8 @@ use gaps::Witnesses;
 use guarantee::Guarantee;
 
 use beyond_values::gaps_beyond_values;
+pub use certificate::{KeyCounts, of_certificate};
+pub use checked_files::{CheckedFiles, assess_recorded, has_open_end};
 pub(crate) use corruption::CORRUPTION;
 pub use data_centres::InDataCentre;
 pub use downtime::{FaultCost, Outage};
@@ -63,7 +68,6 @@ pub use guarantee::{OUT_OF_BUDGET, in_words};
 pub(crate) use headline::NO_FAULTS;
 pub use headline::{Headline, Mark};
 pub use hierarchy::{Hierarchy, Row};
-pub use history::of_files;
 pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes};

@@ -28,6 +28,7 @@ mod variables;
 pub(crate) mod yaml;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::PathBuf;
 
 use self::pods::Pods;
@@ -344,7 +345,7 @@ pub(crate) fn absent(name: &str, place: &Tree) -> Node {
 pub(crate) struct Survey {
     pub(crate) clusters: Vec<Cluster>,
     /// The files that name a database but are part of no cluster, each with the reason.
-    pub(crate) skipped: Vec<(String, String)>,
+    pub(crate) skipped: Vec<(String, Skip)>,
 }
 
 /// Where files come from.
@@ -356,8 +357,33 @@ pub(crate) struct Input {
     pub(crate) may_fetch: bool,
 }
 
-/// Why most files that name a database are skipped.
-pub const NO_CLUSTER: &str = "it describes no cluster that Quorate reads";
+/// Why a file or a folder is part of no cluster that is checked.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Skip {
+    /// It cannot be parsed, for this reason.
+    Broken(String),
+    /// It only has the server of this name.
+    SingleServer(String),
+    OfTests,
+    NoCluster,
+    OnlyClients,
+    Vendored,
+}
+
+impl fmt::Display for Skip {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Broken(why) => f.write_str(why),
+            Self::SingleServer(name) => write!(f, "{name} is a single server, as for development"),
+            Self::OfTests => f.write_str("it belongs to tests"),
+            Self::NoCluster => f.write_str("it describes no cluster that Quorate reads"),
+            Self::OnlyClients => f.write_str(
+                "it has settings of clients, but no cluster of their database was found",
+            ),
+            Self::Vendored => f.write_str("tools fetch or build what is in this folder"),
+        }
+    }
+}
 
 /// The origin with which a reason begins, and the rest of it.
 pub(crate) fn split_place(why: &str) -> Option<(Origin, &str)> {
@@ -394,15 +420,15 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, input: Input) -> Survey {
         repository.mark_path(&cluster.path);
     }
     clusters.stable_sort_by(|one, other| (&one.path, one.line).cmp(&(&other.path, other.line)));
-    let why = |path: &str| match repository.broken.get(path) {
-        Some(why) => why
-            .strip_prefix(path)
-            .map_or_else(|| why.clone(), |rest| format!("line {}", rest.trim_start_matches(':'))),
-        None if clients.iter().any(|(_, value)| *value.path == *path) => {
-            "it has settings of clients, but no cluster of their database was found".to_owned()
-        }
-        None => NO_CLUSTER.to_owned(),
-    };
+    let why =
+        |path: &str| match repository.broken.get(path) {
+            Some(why) => Skip::Broken(why.strip_prefix(path).map_or_else(
+                || why.clone(),
+                |rest| format!("line {}", rest.trim_start_matches(':')),
+            )),
+            None if clients.iter().any(|(_, value)| *value.path == *path) => Skip::OnlyClients,
+            None => Skip::NoCluster,
+        };
     let is_left = |path: &&str| {
         !repository.is_used(path) && (repository.is_listed || file_name(path) != ".env")
     };
@@ -410,7 +436,7 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, input: Input) -> Survey {
     let mut skipped: Vec<_> = skipped.map(|path| (path.to_owned(), why(path))).collect();
     let of_tests =
         repository.of_tests.intersection(&repository.relevant).filter(|it| !repository.is_used(it));
-    skipped.extend(of_tests.map(|path| (path.clone(), "it belongs to tests".to_owned())));
+    skipped.extend(of_tests.map(|path| (path.clone(), Skip::OfTests)));
     Survey { clusters, skipped }
 }
 
@@ -524,7 +550,7 @@ pub(crate) fn read(files: &[(String, String)], may_fetch: bool) -> Result<Vec<Cl
             && !text.contains("apiVersion:")
             && !text.contains("image:")
     };
-    let helm = if files.iter().any(is_plain) && why.contains("no cluster that") {
+    let helm = if files.iter().any(is_plain) && *why == Skip::NoCluster {
         format!(". If it has the values of a chart, {}", render::RENDER_IT)
     } else {
         String::new()

@@ -1,0 +1,51 @@
+//! The headline for the findings in a repository.
+
+use super::Headline;
+use crate::databases::manifests::Skip;
+use crate::explain::{Finding, Gate, Level, Report, State};
+use crate::support::wording::counted;
+
+impl Report {
+    #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
+    pub fn headline(&self) -> Headline {
+        let clusters = match self.gate() {
+            Gate::Failed { first, count } => {
+                let new = if self.has_base { "new " } else { "" };
+                let noun = if count == 1 { "weakness, at" } else { "weaknesses, the first at" };
+                return Headline::violated(format!("{count} {new}{noun} {}", first.place()), false);
+            }
+            Gate::Unknown(first) => {
+                return Headline::inconclusive(format!("{}: {}", first.place(), first.text));
+            }
+            Gate::NoCluster => {
+                return Headline::inconclusive(
+                    if self.skipped.iter().any(|(_, why)| matches!(why, Skip::SingleServer(_))) {
+                        "no cluster was found, only single servers; to check one anyway, give its file to --from"
+                    } else if self.skipped.iter().any(|(_, why)| *why == Skip::OnlyClients) {
+                        "no cluster was found, only clients; add the files of their servers, or describe these as TOML (docs/validate.md)"
+                    } else {
+                        "no cluster was found that Quorate reads, and single servers do not count; docs/validate.md lists what is read, and shows how to describe any other cluster as TOML"
+                    },
+                );
+            }
+            Gate::Passed { clusters: 0 } => {
+                return Headline::holds("No new finding, but no cluster was checked");
+            }
+            Gate::Passed { clusters } => counted(clusters as u64, "cluster"),
+        };
+        let is_accepted = |finding: &&Finding| {
+            finding.level != Level::Advice && matches!(finding.state, State::Accepted(_))
+        };
+        let accepted = match self.findings.iter().filter(is_accepted).count() as u64 {
+            0 => String::new(),
+            count => format!(", apart from {}", counted(count, "accepted finding")),
+        };
+        let assuming = if self.clusters.iter().any(|cluster| !cluster.assumed.is_empty()) {
+            ", with the assumptions below"
+        } else {
+            ""
+        };
+        let text = if self.has_base { "No new weakness in" } else { "All requirements are met by" };
+        Headline::holds(format!("{text} {clusters}{accepted}{assuming}"))
+    }
+}
