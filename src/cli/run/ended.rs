@@ -85,7 +85,7 @@ impl Ended<'_> {
                 format!("quorate shrink {}", shell_path(dir.path())),
             )
         };
-        let is_bug = headline.text.starts_with("BUG");
+        let is_bug = checked.grounds.is_bug;
         if headline.exit_code() == 1 && (is_bug || !workload.expect.is_found()) {
             let of_settings = (!is_bug && !checked.grounds.has_too_much_downtime)
                 .then(|| enough.after_violation())
@@ -103,7 +103,7 @@ impl Ended<'_> {
                 &tested.line.with("record-only", "").with("until-violation", ""),
             );
         }
-        if headline.text.contains("budget") {
+        if checked.grounds.needs_larger_budget {
             return for_budget(&tested.line, args.budget.budget);
         }
         if workload.config.n == 1

@@ -39,6 +39,10 @@ fn checked(count: usize) -> Result<u16, ReplicationError> {
 }
 
 impl Replication {
+    /// The end of the error about too few nodes. A report on a repository leaves it out, since it has no such options.
+    pub(crate) const MORE_NODES: &str =
+        "; expected more with --nodes (or with --node NAME, if files list them)";
+
     /// So many replicas in one data centre without a name.
     #[doc(hidden)]
     pub fn new(total: usize) -> Result<Self, ReplicationError> {

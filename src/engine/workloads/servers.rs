@@ -288,10 +288,10 @@ mod tests {
     fn an_accusation_names_the_settings_that_the_guarantee_does_not_consider() {
         let text = |field: &str| {
             let workload = resolved("postgresql", field).unwrap();
-            Headline::violated("BUG: lost writes", false).qualified_for(&[workload]).text
+            Headline::accusation(&[workload])
         };
-        assert_eq!(text(&passing("fsync")), "BUG, or the effect of server.fsync: lost writes");
-        assert_eq!(text(&passing("shared_buffers")), "BUG: lost writes");
+        assert_eq!(text(&passing("fsync")), "BUG, or the effect of server.fsync");
+        assert_eq!(text(&passing("shared_buffers")), "BUG");
     }
 
     #[test]

@@ -44,7 +44,7 @@ impl Tally {
             (0..workloads.len()).map(|place| self.result_of(workloads, place, missing)).collect();
         let failures: Vec<&Group> = self.groups.iter().filter(|group| group.is_failure).collect();
         if !failures.is_empty() {
-            return violated(&failures, self.trials).qualified_for(workloads);
+            return violated(&failures, self.trials, workloads);
         }
         let worst = of_each.into_iter().filter(|one| one.exit_code() != 0);
         // An inconclusive workload may hide something worse than one that did not show its expected anomaly.
@@ -73,7 +73,7 @@ impl Tally {
             .filter(|group| group.workload_index == place && group.is_failure)
             .collect();
         if !failures.is_empty() {
-            return violated(&failures, runs).qualified_for(&workloads[place..=place]);
+            return violated(&failures, runs, &workloads[place..=place]);
         }
         if let Some(missing) = missing {
             return Headline::inconclusive(missing);
@@ -157,7 +157,7 @@ fn as_expected(pass: Pass, runs: u64) -> Headline {
     Headline::passed(pass, format!("As expected in {}", shown(runs)))
 }
 
-fn violated(failures: &[&Group], runs: u64) -> Headline {
+fn violated(failures: &[&Group], runs: u64, workloads: &[RunSpec]) -> Headline {
     let mut names: Vec<&str> = Vec::new();
     for group in failures {
         if !names.contains(&group.finding.as_str()) {
@@ -165,7 +165,11 @@ fn violated(failures: &[&Group], runs: u64) -> Headline {
         }
     }
     let is_bug = failures.iter().any(|group| group.is_broken_promise);
-    let what = if is_bug { "BUG: a guarantee was violated" } else { "Not as expected" };
+    let what = if is_bug {
+        format!("{}: a guarantee was violated", Headline::accusation(workloads))
+    } else {
+        "Not as expected".to_owned()
+    };
     let count = grouped(failures.iter().map(|group| group.count).sum());
     let text = format!("{what}: {} in {count} of {}", listed(&names), shown(runs));
     Headline::violated(text, false)

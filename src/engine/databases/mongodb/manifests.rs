@@ -1,6 +1,7 @@
 //! MongoDB in a repository: containers, the script that initiates their set, and connection strings.
 
 use crate::cluster::{Deployment, Unknown};
+use crate::databases::files::is_unrecognised;
 use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, extension, nearest};
 use crate::databases::manifests::storage::Directory;
@@ -354,7 +355,7 @@ fn initiated(repository: &Repository, servers: &[&Process]) -> Option<Result<Dep
         config.text()
     };
     let unknown = |why: String| {
-        if why.contains("found nothing that is known") {
+        if is_unrecognised(&config.path, text) {
             script.wrong("this script computes the members of the set; expected them written out in rs.initiate")
         } else {
             why

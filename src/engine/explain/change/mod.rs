@@ -52,11 +52,21 @@ pub struct Hazard {
     pub what: String,
     /// A command that simulates such quorums and shows it.
     pub command: Option<String>,
+    #[serde(skip)]
+    pub(super) kind: HazardKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HazardKind {
+    /// A read or an election can miss an acknowledged write, since two quorums do not intersect.
+    MissedWrite,
+    /// Operations can fail, data can be lost, or the database refuses the change.
+    Disruption,
 }
 
 impl Hazard {
     fn new(what: String) -> Self {
-        Self { what, command: None }
+        Self { what, command: None, kind: HazardKind::Disruption }
     }
 }
 

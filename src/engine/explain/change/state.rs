@@ -7,7 +7,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Hazard;
+use super::{Hazard, HazardKind};
 use crate::cluster::Replication;
 use crate::databases::settings::{DatabaseSettings, Growth, System, Value};
 use crate::explain::step::{Step, Steps};
@@ -282,14 +282,15 @@ impl<'a> Transition<'a> {
                 let what = format!(
                     "{who} {r} of {count} replicas can miss an acknowledged write that is on {w}"
                 );
-                return Some(Hazard { what, command: (n <= EXPLORED_MOST).then_some(command) });
+                return Some(Hazard {
+                    what,
+                    command: (n <= EXPLORED_MOST).then_some(command),
+                    kind: HazardKind::MissedWrite,
+                });
             }
             if !self.intersects(holders, &all) {
-                return Some(Hazard {
-                    what: "an acknowledged write may be only on replicas that are removed"
-                        .to_owned(),
-                    command: None,
-                });
+                let what = "an acknowledged write may be only on replicas that are removed";
+                return Some(Hazard::new(what.to_owned()));
             }
         }
         None

@@ -5,6 +5,7 @@ use super::{Finding, Level, Lint, State};
 use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::manifests::Cluster;
 use crate::explain::Answers;
+use crate::explain::change::HazardKind;
 use crate::model::topology::Origin;
 
 /// The options of `--change` that lead from one dataset to another, each with the line of its new value.
@@ -151,7 +152,7 @@ impl Lint<'_> {
             Ok(change) => {
                 // The other rules judge the result by the requirements, so only the way there is left.
                 let Some(hazard) = &change.hazard else { return };
-                let is_required = if hazard.what.contains("can miss an acknowledged write") {
+                let is_required = if hazard.kind == HazardKind::MissedWrite {
                     self.requirements.condition.is_some() && !is_fixed
                 } else {
                     !is_improvement

@@ -134,8 +134,7 @@ impl Lint<'_> {
                                 .first()
                                 .map(|it| it.origins.member.clone())
                                 .unwrap_or_default(),
-                            why.split_once(" with --nodes")
-                                .map_or(why.clone(), |it| format!("{} nodes", it.0)),
+                            why.replace(Replication::MORE_NODES, "; expected more nodes"),
                             String::new(),
                         ),
                     ),
@@ -189,10 +188,8 @@ impl Lint<'_> {
                 .find(|it| it.name == *name);
             let origin = dataset.map(|it| it.origins.replicas.clone()).unwrap_or_default();
             let problem = problem.trim_start_matches(&format!("{}: ", deployment.system));
-            let text = format!(
-                "it cannot be served: {}",
-                problem.split("; expected more with").next().unwrap_or(problem)
-            );
+            let text =
+                format!("it cannot be served: {}", problem.replace(Replication::MORE_NODES, ""));
             judged
                 .add(
                     (Level::Error, "invalid"),

@@ -25,4 +25,4 @@ pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
 
 pub(crate) use record::{Occurrence, Recording, recorded};
 pub(crate) use schedule::{Fault, FaultSchedule, Nemesis};
-pub(crate) use words::targets_in_words;
+pub(crate) use words::{targets_in_short, targets_in_words};

@@ -21,6 +21,20 @@ pub(crate) fn targets_in_words(value: &Datum) -> String {
     entries.iter().filter_map(entry).collect::<Vec<_>>().join(", ")
 }
 
+/// The same, but the smaller of two sides says enough about a partition.
+pub(crate) fn targets_in_short(value: &Datum) -> String {
+    if let Datum::Map(entries) = value
+        && let Some((_, Datum::List(cuts))) =
+            entries.iter().find(|(name, _)| name.as_name() == Some("cuts"))
+        && let [(one, other), (senders, receivers)] = &grouped(cuts)[..]
+        && (senders, receivers) == (other, one)
+    {
+        let smaller = if other.len() < one.len() { other } else { one };
+        return names(smaller.iter().copied());
+    }
+    targets_in_words(value)
+}
+
 fn names<'a>(nodes: impl Iterator<Item = &'a Datum>) -> String {
     let name = |node: &Datum| node.as_name().map_or_else(|| node.to_string(), str::to_owned);
     nodes.map(name).collect::<Vec<_>>().join(", ")
@@ -38,21 +52,25 @@ fn skew((node, offset): &(Datum, Datum)) -> String {
 }
 
 /// Links, with the senders that have the same receivers together.
-fn by_sender(links: &[Datum], verb: &str) -> String {
+fn grouped(links: &[Datum]) -> Vec<(Vec<&Datum>, Vec<&Datum>)> {
     let mut pairs: Vec<(&Datum, &Datum)> = links.iter().filter_map(Datum::as_pair).collect();
     pairs.sort_unstable();
-    let mut groups: Vec<(Vec<&Datum>, String)> = Vec::new();
+    let mut groups: Vec<(Vec<&Datum>, Vec<&Datum>)> = Vec::new();
     for of_sender in pairs.chunk_by(|one, other| one.0 == other.0) {
-        let receivers = names(of_sender.iter().map(|(_, to)| *to));
+        let receivers: Vec<&Datum> = of_sender.iter().map(|(_, to)| *to).collect();
         match groups.iter_mut().find(|(_, others)| *others == receivers) {
             Some((senders, _)) => senders.push(of_sender[0].0),
             None => groups.push((vec![of_sender[0].0], receivers)),
         }
     }
-    let clause = |(senders, receivers): (Vec<&Datum>, String)| {
-        format!("{} {verb} {receivers}", names(senders.into_iter()))
+    groups
+}
+
+fn by_sender(links: &[Datum], verb: &str) -> String {
+    let clause = |(senders, receivers): (Vec<&Datum>, Vec<&Datum>)| {
+        format!("{} {verb} {}", names(senders.into_iter()), names(receivers.into_iter()))
     };
-    groups.into_iter().map(clause).collect::<Vec<_>>().join("; ")
+    grouped(links).into_iter().map(clause).collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]
@@ -60,6 +78,16 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn only_a_partition_with_two_sides_goes_by_its_smaller_side() {
+        let short = |cuts: &[(&str, &str)]| {
+            let value = serde_json::json!({ "shape": "any", "cuts": cuts }).to_string();
+            targets_in_short(&serde_json::from_str(&value).unwrap())
+        };
+        assert_eq!(short(&[("a", "c"), ("b", "c"), ("c", "a"), ("c", "b")]), "c");
+        assert_eq!(short(&[("a", "c"), ("b", "c")]), "a, b cannot reach c");
+    }
 
     #[test]
     fn the_words_for_any_partition_of_three_nodes_name_exactly_its_links() {

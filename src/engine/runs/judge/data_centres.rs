@@ -7,7 +7,7 @@ use quorate_checker::{
 use serde::Serialize;
 
 use super::decision::Case;
-use super::guarantee::{Guarantee, OUT_OF_BUDGET, named};
+use super::guarantee::{Guarantee, named};
 use super::{Headline, Hierarchy, Judgement, Violation, Witnesses, evidence};
 use crate::model::promise::{Condition, DataCentreGuarantee};
 use crate::model::protocol::{Configuration, Object};
@@ -194,8 +194,7 @@ pub(super) fn worst(
         let what = anomaly.unwrap_or_else(|| "no valid order of the operations".to_owned());
         return (one.condition, Guarantee::Violated(format!("{what} within {}", one.name)));
     }
-    let local = first(Judgement::Undecided)
-        .map_or(Guarantee::Holds, |_| Guarantee::Undecided(OUT_OF_BUDGET));
+    let local = first(Judgement::Undecided).map_or(Guarantee::Holds, |_| Guarantee::OutOfBudget);
     (across, guarantee.clone().and(local))
 }
 

@@ -45,6 +45,8 @@ pub(super) struct Case<'a> {
     pub(super) is_without_faults: bool,
     /// The headline if the cluster has not recovered as required, or was down for too long; otherwise empty.
     pub(super) unavailable: &'a str,
+    /// How the headline of an unexpected bug begins.
+    pub(super) accusation: &'a str,
 }
 
 impl Case<'_> {
@@ -65,6 +67,7 @@ impl Case<'_> {
             _ if self.has_forbidden_loss() => assessment.add_keys(0, 1),
             (_, Some(gap)) => assessment.add_undecided(gap.to_string()),
             (Guarantee::Undecided(why), _) => assessment.add_undecided(*why),
+            (Guarantee::OutOfBudget, _) => assessment.add_undecided(OUT_OF_BUDGET),
             (Guarantee::Holds, _) => assessment.add_keys(1, 0),
             (Guarantee::Untested(why), _) => {
                 assessment.add_keys(1, 0);
@@ -80,8 +83,17 @@ impl Case<'_> {
     }
 
     pub(super) fn is_over_budget(&self) -> bool {
-        self.guarantee == Guarantee::Undecided(OUT_OF_BUDGET)
+        self.guarantee == Guarantee::OutOfBudget
             || self.expect == Expectation::Linearizable && self.verdict == Verdict::Unknown
+    }
+
+    /// Whether the budget is what keeps an inconclusive run from a verdict.
+    pub(super) fn needs_larger_budget(&self) -> bool {
+        let is_search_open = self.expect.is_found()
+            && self.verdict == Verdict::Unknown
+            && self.guarantee == Guarantee::Holds;
+        self.gaps.is_empty()
+            && (self.is_over_budget() || is_search_open || self.assessment().is_out_of_budget())
     }
 
     /// The result for the expectation. A run that is to show an anomaly passes if it did, or could have.
@@ -142,13 +154,23 @@ impl Case<'_> {
         Headline::passed(pass, text + if self.is_without_faults { NO_FAULTS } else { "" })
     }
 
+    /// Whether something that is guaranteed was violated, and the workload does not expect that.
+    pub(super) fn is_unexpected_bug(&self) -> bool {
+        let breaks_durability =
+            self.has_forbidden_loss() && self.durability.promise == DurabilityPromise::Guaranteed;
+        (matches!(self.guarantee, Guarantee::Violated(_)) || breaks_durability)
+            && !self.is_bug_expected()
+    }
+
+    pub(super) fn bug(&self, what: &str) -> Headline {
+        let is_expected = self.is_bug_expected();
+        let start = if is_expected { "BUG, as expected" } else { self.accusation };
+        Headline::violated(format!("{start}: {what}"), is_expected)
+    }
+
     fn of_consistency(&self) -> Headline {
         let bug = |guaranteed: &str, what: &str| {
-            let is_expected = self.is_bug_expected();
-            let expected = as_expected(is_expected);
-            let text =
-                format!("BUG{expected}: {guaranteed} is guaranteed but was violated: {what}");
-            Headline::violated(text, is_expected)
+            self.bug(&format!("{guaranteed} is guaranteed but was violated: {what}"))
         };
         if let Guarantee::Violated(what) = &self.guarantee {
             return match self.condition {
@@ -322,7 +344,7 @@ fn decided(is_met: bool) -> Assessment {
 }
 
 /// The words that tell a violation which exits with 0 from one which exits with 1.
-pub(super) fn as_expected(is_expected: bool) -> &'static str {
+fn as_expected(is_expected: bool) -> &'static str {
     if is_expected { ", as expected" } else { "" }
 }
 
@@ -383,6 +405,7 @@ mod tests {
             needs_clocks: false,
             is_without_faults: false,
             unavailable: "",
+            accusation: "BUG",
         }
     }
 
@@ -485,11 +508,8 @@ mod tests {
                 assert_says(&Case { guarantee, verdict, ..case }, text, 2);
             }
         }
-        let undecided = Case {
-            verdict: Verdict::Unknown,
-            guarantee: Guarantee::Undecided(OUT_OF_BUDGET),
-            ..strict()
-        };
+        let undecided =
+            Case { verdict: Verdict::Unknown, guarantee: Guarantee::OutOfBudget, ..strict() };
         let text = "? Inconclusive: the check ran out of its budget (see --budget)";
         assert_says(&undecided, text, 2);
     }

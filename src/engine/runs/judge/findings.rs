@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_checker::{Anomaly, Assessment, Explanation, Gap, Verdict};
 
 use super::corruption::Corruption;
-use super::decision::{Case, as_expected};
+use super::decision::Case;
 use super::guarantee::{Guarantee, needs_convergence};
 use super::{
     DurabilityResult, End, Evidence, FaultCost, Headline, Hierarchy, InDataCentre, Judgement, Mark,
@@ -19,6 +19,7 @@ use crate::workloads::{DurabilityPromise, Expectation, RunSpec, Symptoms};
 
 /// What the headline of a run follows from.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Grounds {
     /// Whether the guarantee was tested, and held.
     pub guarantee: Assessment,
@@ -34,6 +35,10 @@ pub struct Grounds {
     pub(crate) loss: Option<Explanation>,
     /// Whether the check of the run exceeded its budget.
     pub(crate) is_over_budget: bool,
+    /// Whether the run is inconclusive, and a larger budget may decide it.
+    pub needs_larger_budget: bool,
+    /// Whether a guarantee was violated, and the workload does not expect that.
+    pub is_bug: bool,
     /// Whether the guarantee needs convergence, and the nodes showed no sign of replicating.
     pub are_nodes_separate: bool,
     /// What the servers themselves showed. It fails the run.
@@ -191,17 +196,13 @@ impl Findings<'_> {
             needs_clocks: workload.needs_clocks(),
             is_without_faults: is_without_faults(workload),
             unavailable: unavailable.as_deref().or(excess.as_deref()).unwrap_or_default(),
+            accusation: &Headline::accusation(std::slice::from_ref(workload)),
         };
         let data_centres = workload.config.data_centres.len();
         let headline = match corruption {
-            Some(found) => {
-                let is_expected = case.is_bug_expected();
-                Some(Headline::violated(
-                    format!("BUG{}: {}", as_expected(is_expected), found.clause),
-                    is_expected,
-                ))
-            }
-            None => data_centres::headline(&case, promise.condition, within, data_centres),
+            Some(found) => case.bug(&found.clause),
+            None => data_centres::headline(&case, promise.condition, within, data_centres)
+                .unwrap_or_else(|| case.headline()),
         };
         let has_loss = case.has_forbidden_loss() && test.allows_stale_reads
             || self.has_emptied_registers(workload, promise.condition);
@@ -220,6 +221,8 @@ impl Findings<'_> {
             durability: case.durability,
             loss: durability::breach(ending, self.violations).filter(|_| has_loss),
             is_over_budget: case.is_over_budget(),
+            needs_larger_budget: headline.mark == Mark::Inconclusive && case.needs_larger_budget(),
+            is_bug: case.is_unexpected_bug(),
             are_nodes_separate: ending.are_nodes_separate
                 && self.end.behind.is_some()
                 && needs_convergence(workload, promise.condition),
@@ -228,8 +231,7 @@ impl Findings<'_> {
             has_too_much_downtime: excess.is_some(),
             faults: workload.fault_kinds(),
         };
-        let headline = headline.unwrap_or_else(|| case.headline());
-        (headline.qualified_for(std::slice::from_ref(workload)), grounds)
+        (headline, grounds)
     }
 }
 

@@ -16,6 +16,8 @@ pub(super) enum Guarantee {
     Violated(String),
     /// It is undecided for this reason.
     Undecided(&'static str),
+    /// It is undecided, since the check ran out of its budget.
+    OutOfBudget,
     /// The run could not have shown a violation, for this reason.
     Untested(&'static str),
 }
@@ -50,7 +52,7 @@ impl Guarantee {
         let mut open = match (object.kind().words.undecided, condition.consistencies()) {
             // These objects have no weaker models.
             (Some(why), _) => return if is_unknown { Self::Undecided(why) } else { Self::Holds },
-            (None, [] | [Consistency::Linearizable]) => is_unknown.then_some(OUT_OF_BUDGET),
+            (None, [] | [Consistency::Linearizable]) => is_unknown.then_some(Self::OutOfBudget),
             (None, _) => None,
         };
         let mut untested = None;
@@ -69,11 +71,13 @@ impl Guarantee {
                 }
                 Some(Verdict::Unknown) | None => {
                     let row = hierarchy.rows.iter().find(|row| row.consistency == *consistency);
-                    open = Some(row.and_then(|row| row.why).unwrap_or(OUT_OF_BUDGET));
+                    open = Some(
+                        row.and_then(|row| row.why).map_or(Self::OutOfBudget, Self::Undecided),
+                    );
                 }
             }
         }
-        open.map(Self::Undecided).or(untested.map(Self::Untested)).unwrap_or(Self::Holds)
+        open.or(untested.map(Self::Untested)).unwrap_or(Self::Holds)
     }
 
     /// The result for two guarantees together: the worse one, or else the first.
@@ -81,7 +85,7 @@ impl Guarantee {
         let rank = |result: &Self| match result {
             Self::Holds => 0,
             Self::Untested(_) => 1,
-            Self::Undecided(_) => 2,
+            Self::Undecided(_) | Self::OutOfBudget => 2,
             Self::Violated(_) => 3,
         };
         if rank(&other) > rank(&self) { other } else { self }

@@ -59,8 +59,8 @@ impl Headline {
         Self { mark: Mark::Holds, text: text.into(), as_expected: true }
     }
 
-    /// Adds to an accusation that it may be the effect of settings of the servers which the guarantee does not consider.
-    pub(crate) fn qualified_for(mut self, workloads: &[RunSpec]) -> Self {
+    /// How the headline of a bug begins. It names the settings of the servers which the guarantee does not consider.
+    pub(crate) fn accusation(workloads: &[RunSpec]) -> String {
         let systems = workloads.iter().filter_map(|workload| workload.real());
         let mut names: BTreeSet<String> = systems.flat_map(unknown_settings).collect();
         // A driver that retries, or reads in another mode, breaks the guarantee of a correct system.
@@ -68,11 +68,10 @@ impl Headline {
         {
             names.insert("the client program".to_owned());
         }
-        if let Some(rest) = self.text.strip_prefix("BUG:").filter(|_| !names.is_empty()) {
-            self.text =
-                format!("BUG, or the effect of {}:{rest}", Vec::from_iter(names).join(" or "));
+        if names.is_empty() {
+            return "BUG".to_owned();
         }
-        self
+        format!("BUG, or the effect of {}", Vec::from_iter(names).join(" or "))
     }
 
     /// A headline for a violation, which is a failure unless `as_expected`.

@@ -116,7 +116,7 @@ impl Judgement {
             (_, Verdict::Valid) if condition.implies(Condition::strongest(object)) => Self::Kept,
             // Weaker guarantees are decided without a search.
             (_, Verdict::Valid) | (Guarantee::Holds, Verdict::Unknown) => Self::NotShown,
-            (Guarantee::Undecided(_) | Guarantee::Untested(_), Verdict::Unknown) => Self::Undecided,
+            (_, Verdict::Unknown) => Self::Undecided,
         }
     }
 }

@@ -5,7 +5,7 @@ use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Gap, LoadedHist
 use super::beyond_values::BeyondValues;
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
-use super::guarantee::{Guarantee, OUT_OF_BUDGET, checked, in_words, named};
+use super::guarantee::{Guarantee, checked, in_words, named};
 use super::{
     Depth, End, Examined, Findings, Grounds, Headline, Hierarchy, Judged, Judgement, Violation,
     Witnesses, is_stuck, judge_in, until,
@@ -168,7 +168,7 @@ pub(crate) fn streamed(workload: &RunSpec, run: &Run) -> Option<Headline> {
         Verdict::Invalid if promise.condition == Condition::Linearizable => {
             Guarantee::Violated("no valid order of the operations".to_owned())
         }
-        Verdict::Unknown => Guarantee::Undecided(OUT_OF_BUDGET),
+        Verdict::Unknown => Guarantee::OutOfBudget,
         // The final reads of a linearizable history have found the last write.
         Verdict::Valid if run.final_reads.is_some() => Guarantee::Holds,
         _ if needs_hierarchy(&checked(workload, promise.condition), verdict) => {

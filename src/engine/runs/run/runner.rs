@@ -752,10 +752,11 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
         let Applied { at: now, changed } = applied;
         self.recorder.nemesis(now, fault, &self.workload.node_names, changed)?;
         if changed && self.timing.service.has_real_nodes {
-            let targets = targets_in_words(&fault.to_datum(&self.workload.node_names));
+            let value = fault.to_datum(&self.workload.node_names);
+            let targets = targets_in_words(&value);
             self.world.note_fault(format!("{}: {targets}", fault.name()));
             if let Some(seen) = &mut self.timing.service.availability {
-                seen.add_fault(fault, &targets, now);
+                seen.add_fault(fault, &value, now);
             }
         }
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");

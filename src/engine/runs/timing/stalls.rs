@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
-use crate::model::nemesis::Fault;
+use quorate_checker::Datum;
+
+use crate::model::nemesis::{Fault, targets_in_short};
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
 
 /// Shorter pauses lie between the operations of a healthy cluster.
@@ -75,22 +77,11 @@ impl Availability {
         }
     }
 
-    pub(crate) fn add_fault(&mut self, fault: &Fault, targets: &str, from: Nanos) {
+    pub(crate) fn add_fault(&mut self, fault: &Fault, value: &Datum, from: Nanos) {
         if !fault.is_end && !self.is_over {
-            // The smaller of two sides says enough about a partition.
-            let sides: Vec<_> = targets
-                .split("; ")
-                .filter_map(|clause| clause.split_once(" cannot reach "))
-                .collect();
-            let targets = match sides[..] {
-                [(one, other), back] if back == (other, one) => {
-                    std::cmp::min_by_key(one, other, |side| side.matches(',').count())
-                }
-                _ => targets,
-            };
             self.faults.push(TimedFault {
                 kind: fault.kind.name,
-                targets: targets.to_owned(),
+                targets: targets_in_short(value),
                 from,
             });
         }

@@ -159,7 +159,7 @@ impl ComparisonReport<'_> {
             Mark::Violated => "verdict bad",
             Mark::Inconclusive => "verdict open",
         };
-        let is_choice = headline.text.starts_with("Recommended");
+        let is_choice = headline.exit_code() == 0 && self.regressions.is_none() && chosen.is_some();
         let title =
             if is_choice { &headline.text } else { "Latency and consistency by configuration" };
         let verdict = html! { @if !is_choice { p class=(tone) { (headline.to_string()) } } };

@@ -73,6 +73,11 @@ pub fn system_of(path: &str, text: &str) -> Option<&'static str> {
     Some(recognise(File::new(path, &file::without_colours(text))).ok()??.0.system)
 }
 
+/// Whether a file has lines, but none of a known format.
+pub(crate) fn is_unrecognised(path: &str, text: &str) -> bool {
+    !text.trim().is_empty() && matches!(recognise(File::new(path, text)), Ok(None))
+}
+
 /// The deployment that files describe together, each given by its path and its text.
 pub(crate) fn read(files: &[(String, String)]) -> Result<Deployment, String> {
     let mut texts: Vec<(&str, String)> =

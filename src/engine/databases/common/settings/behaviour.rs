@@ -324,7 +324,8 @@ impl DatabaseSettings<'_> {
             if nodes < usize::from(count) && !self.system.behaviour.counts_by_region {
                 let there = if region.is_empty() { String::new() } else { format!(" in {region}") };
                 return Err(format!(
-                    "{count} replicas{there} need as many nodes, but there are {nodes}; expected more with --nodes (or with --node NAME, if files list them)"
+                    "{count} replicas{there} need as many nodes, but there are {nodes}{}",
+                    crate::cluster::Replication::MORE_NODES
                 ));
             }
         }

@@ -14,6 +14,25 @@ pub(in super::super) const CHART: &str = "Chart.yaml";
 const VALUES: &str = "values.yaml";
 const DEPTH_MAX: usize = 5;
 
+/// Why a release was not rendered.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Unrendered {
+    #[error("this chart needs `helm template`; install Helm, version 3.16 or later")]
+    NoHelm,
+    #[error(
+        "`helm template` fails: {0}; correct that error, or add a file with the values that the chart needs"
+    )]
+    Template(String),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<String> for Unrendered {
+    fn from(why: String) -> Self {
+        Self::Other(why)
+    }
+}
+
 /// A chart with its values.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Release {
@@ -274,7 +293,7 @@ impl Renderer<'_> {
     }
 
     /// The objects of a release. A dependency that may be a database, and that is missing, is reported by itself.
-    pub(super) fn helm(&mut self, release: &Release) -> Result<Vec<Tree>, String> {
+    pub(super) fn helm(&mut self, release: &Release) -> Result<Vec<Tree>, Unrendered> {
         let (stage, layers) =
             (Stage::new(self.files.root, self.may_fetch)?, release.layers(&self.files));
         let arguments = self.helm_arguments(&stage, release)?;
@@ -292,11 +311,12 @@ impl Renderer<'_> {
         let output = stage
             .run(&[("helm", &["template"])], &arguments)
             .filter(|it| !it.messages.contains("unknown flag"));
-        let output = output
-            .ok_or("this chart needs `helm template`; install Helm, version 3.16 or later")?;
-        let text = output.text.map_err(|why| match missing.iter().find(|it| is_of_database(it)).or(missing.first()) {
-            Some(first) => lacks(first),
-            None => format!("`helm template` fails: {why}; correct that error, or add a file with the values that the chart needs"),
+        let output = output.ok_or(Unrendered::NoHelm)?;
+        let text = output.text.map_err(|why| {
+            match missing.iter().find(|it| is_of_database(it)).or(missing.first()) {
+                Some(first) => Unrendered::Other(lacks(first)),
+                None => Unrendered::Template(why),
+            }
         })?;
         for dependency in &missing {
             let name = dependency.get("alias").or(dependency.get("name"));

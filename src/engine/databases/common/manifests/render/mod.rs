@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use self::files::Files;
-use self::helm::{CHART, Release};
+use self::helm::{CHART, Release, Unrendered};
 use self::kustomize::{Layers, Overlay};
 use super::compose::Project;
 use super::kubernetes::WORKLOADS;
@@ -68,6 +68,8 @@ struct Renderer<'a> {
     deployers: usize,
     /// The charts that were rendered with their defaults, since nothing refers to them.
     with_defaults: BTreeSet<String>,
+    /// The files of the releases whose templates fail.
+    with_failing_templates: BTreeSet<String>,
     /// The folders that Argo CD has deployed, each with a hash of its changes.
     applied: BTreeSet<(String, u64)>,
     out: Rendered,
@@ -106,6 +108,7 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
         open: Vec::new(),
         deployers: 0,
         with_defaults: BTreeSet::new(),
+        with_failing_templates: BTreeSet::new(),
         applied: BTreeSet::new(),
         out: Rendered::default(),
     };
@@ -307,12 +310,13 @@ impl Renderer<'_> {
                     (self.release_of(folder(&chart.path), Some(document)), self.out.unread.len());
                 self.out.consumed.insert(document.path.to_string());
                 self.deploy(&release.place.clone(), &Source::Chart(release));
-                if self.out.unread.len() == failures {
-                    // A chart may require values.
-                    let fails = |it: &Cluster| {
-                        it.deployment.as_ref().is_err_and(|why| why.contains("` fails"))
-                    };
-                    self.out.unread.retain(|it| it.path != *chart.path || !fails(it));
+                if self.out.unread.len() == failures
+                    && self.with_failing_templates.contains(&*chart.path)
+                {
+                    // A chart may require values. What is unread of its dependencies has their names, and stays.
+                    self.out
+                        .unread
+                        .retain(|unread| unread.path != *chart.path || unread.name != "chart");
                 }
             }
         }
@@ -376,11 +380,12 @@ impl Renderer<'_> {
             _ if !is_wanted => Ok(Vec::new()),
             _ if self.deployers > DEPLOYERS_MAX || self.open.len() > DEPTH_MAX => {
                 Err("there are too many overlays and releases; check a smaller directory"
-                    .to_owned())
+                    .to_owned()
+                    .into())
             }
-            Source::Overlay(overlay) => self.kustomize(overlay, place),
+            Source::Overlay(overlay) => self.kustomize(overlay, place).map_err(Unrendered::Other),
             Source::Chart(release) => self.helm(release),
-            Source::Unread { why, .. } => Err(why.clone()),
+            Source::Unread { why, .. } => Err(Unrendered::Other(why.clone())),
         };
         self.out.consumed.extend(reach.paths.iter().cloned());
         let mut objects = match (objects, source) {
@@ -398,7 +403,12 @@ impl Renderer<'_> {
                         || own.contains(it)
                         || signs::product(it).is_some()
                 });
-                return self.unread(place, "overlay", &why, &inputs.collect::<Vec<_>>());
+                return self.unread(
+                    place,
+                    "overlay",
+                    &why.to_string(),
+                    &inputs.collect::<Vec<_>>(),
+                );
             }
             (Err(_), _) => return,
         };
@@ -424,17 +434,20 @@ impl Renderer<'_> {
         self.open.pop();
     }
 
-    fn unread_release(&mut self, release: &Release, why: &str) {
+    fn unread_release(&mut self, release: &Release, why: &Unrendered) {
         let reach = self.reach(&Source::Chart(release.clone()));
         if reach.is_suspect || self.makes_references(&reach) && self.has_databases() {
             // Without Helm, the chart is the cause, whatever deploys it.
-            let chart = release.folder.as_ref().filter(|_| why.contains("install Helm"));
+            let chart = release.folder.as_ref().filter(|_| matches!(why, Unrendered::NoHelm));
             let place = chart
                 .map_or(release.place.clone(), |it| Tree::of_file(&files::within(it, CHART), ""));
             let content =
                 place.with_items(release.values.iter().cloned().chain([release.place.clone()]));
             let name = if release.folder.is_some() { "chart" } else { "release" };
-            self.unread(&content, name, why, &Vec::from_iter(reach.paths));
+            if matches!(why, Unrendered::Template(_)) {
+                self.with_failing_templates.insert(place.path.to_string());
+            }
+            self.unread(&content, name, &why.to_string(), &Vec::from_iter(reach.paths));
         }
     }
 
