@@ -366,6 +366,47 @@ fn after_accepting_all_only_new_findings_fail_and_sarif_has_no_others() {
     shell.quorate("explain --from .").ends(1);
 }
 
+/// Accepts all findings, as a release would that has other words for them. Returns the file.
+fn accept_in_other_words(shell: &Shell) -> String {
+    shell.quorate("explain --from . --accept-all").ends(0);
+    let file = fs::read_to_string(shell.path(".quorate-accepted.toml")).expect("it was written");
+    assert!(file.contains("\ntext = \""), "{file}");
+    shell.write(
+        ".quorate-accepted.toml",
+        file.replace("\ntext = \"", "\ntext = \"in other words, "),
+    );
+    shell.quorate("explain --from .").ends(0);
+    file
+}
+
+#[test]
+fn a_reworded_finding_stays_accepted_but_a_worse_or_another_one_fails() {
+    let shell = with_files(&[("kafka.tf", &msk(3, 3, 3))]);
+    let file = accept_in_other_words(&shell);
+    assert!(file.contains("key = \"nodes=1 stops=writes\""), "{file}");
+    shell.write("kafka.tf", msk(3, 1, 1));
+    let found = open(&shell.quorate("explain --from . --json").ends(1).json());
+    assert!(found.iter().any(|finding| finding.starts_with("failures")), "{found:?}");
+
+    let with_flag =
+        |flag: &str| etcd(3).replace("etcd --name", &format!("etcd --{flag}=true --name"));
+    let shell = with_files(&[("compose.yaml", &with_flag("force-new-cluster"))]);
+    accept_in_other_words(&shell);
+    shell.write("compose.yaml", with_flag("unsafe-no-fsync"));
+    shell.quorate("explain --from .").ends(2);
+}
+
+#[test]
+fn findings_that_release_5447476_accepted_stay_accepted() {
+    let file = "version = 2\n\n[[accept]]\npath = \"kafka.tf\"\nrule = \"failures\"\ncluster = \"main\"\ndataset = \"orders\"\n\
+        text = \"losing one node stops writes\"\nreason = \"Later.\"\n";
+    let shell = with_files(&[("kafka.tf", &msk(3, 3, 3)), (".quorate-accepted.toml", file)]);
+    shell.quorate("explain --from .").ends(0);
+    shell.write("kafka.tf", msk(3, 1, 1));
+    let found = open(&shell.quorate("explain --from . --json").ends(1).json());
+    assert!(found.iter().any(|finding| finding.starts_with("failures")), "{found:?}");
+}
+
 #[test]
 fn a_cluster_that_moves_shrinks_or_vanishes_is_reported() {
     for (members, code, rule) in [(3, 0, "[moved]"), (1, 1, "[shrunk]"), (0, 2, "[vanished]")] {

@@ -30,6 +30,8 @@ pub struct Unknown {
     pub(crate) dataset: String,
     /// The line that causes it, and a hash of the value there.
     pub cause: Option<(Origin, u64)>,
+    /// What it is about, where `otherwise` does not tell. Files of accepted findings store this, so it must never change.
+    pub(crate) key: Option<String>,
 }
 
 /// What else may be true.
@@ -83,12 +85,18 @@ impl Unknown {
             blocks: Blocks::Every,
             dataset: String::new(),
             cause: None,
+            key: None,
         }
     }
 
     /// An unknown with which no gate passes.
     pub(crate) fn opaque(assumed: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self::new(assumed, remedy, Otherwise::Anything)
+    }
+
+    /// The same, with the key under which a user can accept it in a repository.
+    pub(crate) fn keyed(self, key: impl Into<String>) -> Self {
+        Self { key: Some(key.into()), ..self }
     }
 
     /// The same, if it only qualifies the headline.

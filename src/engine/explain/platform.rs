@@ -12,6 +12,8 @@ use crate::support::wording::counted;
 pub(crate) struct Exposure {
     pub(crate) risk: Risk,
     pub(crate) weakness: Weakness,
+    /// Whether the loss of its nodes stops reads, and whether it stops writes.
+    pub(crate) stops: (bool, bool),
 }
 
 impl Exposure {
@@ -50,7 +52,11 @@ impl Exposure {
 impl Risk {
     /// What it means for a cluster whose settings are unknown, where it concerns all nodes.
     pub(super) fn exposure(&self) -> Option<Exposure> {
-        Some(Exposure { risk: self.clone(), weakness: weakness(self, Some("the cluster"), true)? })
+        Some(Exposure {
+            risk: self.clone(),
+            weakness: weakness(self, Some("the cluster"), true)?,
+            stops: (true, true),
+        })
     }
 }
 
@@ -102,8 +108,8 @@ impl Deployment {
             let kinds: std::collections::BTreeSet<_> =
                 nodes.iter().filter(|node| is_hit(node)).map(|node| &node.roles).collect();
             let is_told = spare == 0 && kinds.len() == risk.nodes.len();
-            let stopped = operations(now.reads && !left.reads, now.writes && !left.writes)
-                .filter(|_| !is_told);
+            let stops = (now.reads && !left.reads, now.writes && !left.writes);
+            let stopped = operations(stops.0, stops.1).filter(|_| !is_told);
             let has_state = nodes.iter().any(|node| {
                 is_hit(node)
                     && !node.roles.iter().all(|role| matches!(role, Role::Sentinel | Role::Arbiter))
@@ -115,10 +121,11 @@ impl Deployment {
             {
                 continue;
             }
-            all.extend(
-                weakness(risk, stopped, has_state)
-                    .map(|weakness| Exposure { risk: risk.clone(), weakness }),
-            );
+            all.extend(weakness(risk, stopped, has_state).map(|weakness| Exposure {
+                risk: risk.clone(),
+                weakness,
+                stops,
+            }));
         }
         if all.iter().any(|it| it.risk.kind == RiskKind::OneMachine) {
             all.retain(|it| it.risk.kind != RiskKind::PreferablyApart);

@@ -75,9 +75,11 @@ fn with_status(
     for name in &schema.altered_twice {
         let assumed =
             format!("the files that alter {name} were applied in the order of their names");
-        knowledge
-            .unknowns
-            .push(Unknown::opaque(assumed, "give `DESCRIBE SCHEMA` instead").of(name));
+        knowledge.unknowns.push(
+            Unknown::opaque(assumed, "give `DESCRIBE SCHEMA` instead")
+                .keyed(format!("order-of-files {name}"))
+                .of(name),
+        );
     }
     compare_with_ownership(&mut deployment, &status)
         .map_err(|error| format!("{}: {error}", files.first().map_or("", |file| file.path)))?;
@@ -101,7 +103,7 @@ fn compare_with_ownership(deployment: &mut Deployment, status: &Status<'_>) -> R
     if let Ownership::Incomplete(line) = ownership {
         let remedy =
             format!("the shares below {line} add up to no number of replicas; give all rows");
-        knowledge.unknowns.push(Unknown::opaque("these are all nodes", remedy));
+        knowledge.unknowns.push(Unknown::opaque("these are all nodes", remedy).keyed("all-nodes"));
     }
     match ownership {
         Ownership::Replicas(replicas, line) if datasets.is_empty() => {

@@ -214,10 +214,13 @@ fn doubt_scripted_logins(repository: &Repository, cluster: &Tree, deployment: &m
         repository.mark_path(&line.path);
         deployment.dependencies.remove(assumed);
         deployment.notes.retain(|note| !note.contains(KEYSPACE));
-        deployment.knowledge.unknowns.push(line.doubt(
-            format!("this script gives {KEYSPACE} enough replicas for logins"),
-            "move its statements about keyspaces into a .cql file",
-        ));
+        deployment.knowledge.unknowns.push(
+            line.doubt(
+                format!("this script gives {KEYSPACE} enough replicas for logins"),
+                "move its statements about keyspaces into a .cql file",
+            )
+            .keyed("logins-script"),
+        );
     }
 }
 

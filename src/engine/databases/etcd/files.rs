@@ -72,9 +72,10 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     knowledge.settled_by(&[Knowledge::STATE], "add `etcdctl endpoint status --cluster`");
     if output.members.is_empty() {
         output.add_endpoints_as_members();
-        knowledge
-            .unknowns
-            .push(Unknown::opaque("these endpoints are all members", "add `etcdctl member list`"));
+        knowledge.unknowns.push(
+            Unknown::opaque("these endpoints are all members", "add `etcdctl member list`")
+                .keyed("all-members"),
+        );
     }
     let first = output.members.values().next();
     let first = first.ok_or_else(|| {
@@ -112,7 +113,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     {
         let remedy =
             format!("{line} says that one is not; give all output of etcdctl, with its errors");
-        knowledge.unknowns.push(Unknown::opaque("all members are healthy", remedy));
+        knowledge.unknowns.push(Unknown::opaque("all members are healthy", remedy).keyed("health"));
     }
     Ok(Deployment {
         knowledge,
@@ -243,7 +244,7 @@ impl<'a> Output<'a> {
         let mut all = Vec::new();
         if statuses().any(|one| statuses().any(|other| one.differs_from(other))) {
             let remedy = "their revisions differ by more than their logs; compare `etcdctl endpoint hashkv --cluster`";
-            all.push(Unknown::opaque("all members have the same data", remedy));
+            all.push(Unknown::opaque("all members have the same data", remedy).keyed("same-data"));
         }
         if statuses().all(|status| !status.shows_alarms) {
             let remedy =

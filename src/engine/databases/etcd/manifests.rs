@@ -154,10 +154,9 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
                     .iter()
                     .map(|it| setting(it, name))
                     .find(|it| it.exists() && !it.is("false"));
-                deployment
-                    .knowledge
-                    .unknowns
-                    .extend(set.map(|place| place.doubt(assumed, format!("remove {name}"))));
+                deployment.knowledge.unknowns.extend(set.map(|place| {
+                    place.doubt(assumed, format!("remove {name}")).keyed(format!("flag {name}"))
+                }));
             }
             deployment
         });

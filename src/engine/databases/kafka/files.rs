@@ -60,7 +60,8 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             let unknown = Unknown::opaque(
                 format!("{name} has no other partitions"),
                 "give all lines of `--describe`",
-            );
+            )
+            .keyed(format!("all-partitions {name}"));
             deployment.knowledge.unknowns.push(unknown.of(name));
         }
         deployment.datasets.push(dataset);

@@ -234,10 +234,10 @@ impl Kafka<'_> {
             match self.dataset(topic, FACTOR) {
                 Ok(dataset) => deployment.datasets.push(dataset),
                 Err(why) if self.topics.len() == 1 => return Err(why),
-                Err(why) => deployment
-                    .knowledge
-                    .unknowns
-                    .push(Unknown::opaque(format!("{} is safe", topic.name), why)),
+                Err(why) => deployment.knowledge.unknowns.push(
+                    Unknown::opaque(format!("{} is safe", topic.name), why)
+                        .keyed(format!("topic {}", topic.name)),
+                ),
             }
         }
         if deployment.datasets.is_empty() {

@@ -113,7 +113,10 @@ fn of_status(members: &[status::Member]) -> Deployment {
     let mut deployment =
         uniform(members.iter().map(node).collect(), Dataset::default(), Vec::new());
     let assumed = "all members vote, and each with data can become the primary";
-    deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "add `rs.conf()`"));
+    deployment
+        .knowledge
+        .unknowns
+        .push(Unknown::opaque(assumed, "add `rs.conf()`").keyed("members-vote"));
     deployment
 }
 

@@ -407,7 +407,10 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
                 script.map_or("a script", |it| &it.path),
                 set_of(servers[0]).text()
             );
-            deployment.knowledge.unknowns.push(Unknown::opaque(assumed, remedy));
+            deployment
+                .knowledge
+                .unknowns
+                .push(Unknown::opaque(assumed, remedy).keyed("members-join"));
         }
         deployment.datasets[0].origins.unmentioned = Origin::Assumed;
         deployment.datasets[0]

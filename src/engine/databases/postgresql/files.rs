@@ -243,7 +243,8 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     knowledge.settled_by(&["write", STANDBYS, FSYNC], &remedy);
     note_on(notes, "These files count only if they are given, too", missing);
     if !has_automatic {
-        let unknown = Unknown::opaque("postgresql.auto.conf changes nothing", "add that file");
+        let unknown = Unknown::opaque("postgresql.auto.conf changes nothing", "add that file")
+            .keyed("auto-conf");
         knowledge.unknowns.push(unknown.stated());
     }
     let lines = || files.iter().flat_map(|file| file.lines());
@@ -273,7 +274,10 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     }
     if let Some(name) = list.named().iter().find(|name| is_archiver(name)) {
         let remedy = "a program that only receives WAL cannot; use --connect";
-        knowledge.unknowns.push(Unknown::opaque(format!("{name} can become the primary"), remedy));
+        knowledge.unknowns.push(
+            Unknown::opaque(format!("{name} can become the primary"), remedy)
+                .keyed(format!("promotable {name}")),
+        );
     }
     deployment.datasets.push(dataset);
     Ok(deployment)

@@ -21,9 +21,10 @@ pub(super) fn add_unknown_store(knowledge: &mut Knowledge) {
 /// No rule knows members that can be promoted, but never confirm a commit.
 pub(super) fn add_unknown_candidates(knowledge: &mut Knowledge) {
     let remedy = "the tags nosync, nostream and sync_priority are not counted, so describe the other members as TOML";
-    knowledge
-        .unknowns
-        .push(Unknown::opaque("every standby can become the synchronous one", remedy));
+    knowledge.unknowns.push(
+        Unknown::opaque("every standby can become the synchronous one", remedy)
+            .keyed("synchronous-standbys"),
+    );
 }
 
 pub(super) fn add_unknown_mode(knowledge: &mut Knowledge) {

@@ -162,7 +162,9 @@ impl<'a> Members<'a> {
             let remedy = format!(
                 "the files describe {servers} servers, but place only {with_data}; give their current versions"
             );
-            all.push(Unknown::opaque("all servers follow one primary", remedy));
+            all.push(
+                Unknown::opaque("all servers follow one primary", remedy).keyed("one-primary"),
+            );
         }
         if !self.stand_ins().is_empty() {
             let remedy = "name the host of each with --node, such as HOST:role=voter+sentinel";

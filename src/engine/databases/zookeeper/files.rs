@@ -131,7 +131,9 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         if let Some(line) = files.iter().flat_map(|file| file.lines()).find(is_foreign) {
             let remedy =
                 format!("{line} is no line of zoo.cfg; give the file as the server reads it");
-            knowledge.unknowns.push(Unknown::opaque("the server runs alone", remedy));
+            knowledge
+                .unknowns
+                .push(Unknown::opaque("the server runs alone", remedy).keyed("standalone"));
         }
         nodes.push(Node::listed("standalone", Origin::VendorDefault));
     }

@@ -265,7 +265,7 @@ pub(crate) fn sole_contact(servers: &[&Process], addresses: &Tree) -> Option<Unk
         addresses.doubt(
         "it survives the loss of a ZooKeeper server, since this list leads to one server at most",
         "list all servers, each with the port inside its container",
-    )
+    ).keyed("zookeeper-list")
     })
 }
 
@@ -283,7 +283,7 @@ pub(crate) fn missing_client_port(servers: &[&Process]) -> Option<Unknown> {
     Some(servers.iter().find(lacks_port)?.variable("ZOO_SERVERS").doubt(
         "clients can connect, since from version 3.5 this image needs their port in ZOO_SERVERS",
         "end each server with ;2181",
-    ))
+    ).keyed("client-port"))
 }
 
 /// Containers count as machines of their own, but not if their list gives them all the address of one real machine.
@@ -293,8 +293,10 @@ fn shared_address(servers: &[&Process]) -> Option<Unknown> {
     let is_real = first.parse::<IpAddr>().is_ok_and(|ip| !ip.is_loopback() && !ip.is_unspecified());
     let assumed =
         format!("the servers run on machines of their own, though all are listed at {first}");
-    (is_real && list.iter().all(|entry| host(entry.text()) == first))
-        .then(|| Unknown::opaque(assumed, "give each server another machine"))
+    (is_real && list.iter().all(|entry| host(entry.text()) == first)).then(|| {
+        Unknown::opaque(assumed, "give each server another machine")
+            .keyed(format!("same-host {first}"))
+    })
 }
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {

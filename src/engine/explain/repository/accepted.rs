@@ -4,11 +4,11 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Finding, Gate, Level, Report};
+use super::{Finding, Gate, Level, Report, earlier};
 use crate::support::wording::list;
 
-/// A file without a version has version 1, which lacks `deployed_by` and `text`.
-const VERSION: i64 = 2;
+/// A file without a version has version 1, which lacks `deployed_by` and `text`. Version 2 lacks `key`.
+const VERSION: i64 = 3;
 const NO_CLUSTER: &str = "no-cluster";
 
 /// The names of all rules.
@@ -46,8 +46,23 @@ struct Entry {
     cluster: Option<String>,
     dataset: Option<String>,
     deployed_by: Option<String>,
+    key: Option<String>,
     text: Option<String>,
     reason: String,
+}
+
+impl Entry {
+    /// Whether its key or its text stands for a finding. The text also counts beside a key: the key of an unread chart is a hash
+    /// of its files, and the chart stays accepted when they change.
+    fn names(&self, finding: &Finding) -> bool {
+        let has_key = finding.key.as_ref().is_some_and(|key| match &self.key {
+            Some(own) => own == key,
+            None => self.text.as_ref().is_some_and(|text| earlier::stood_for(text, key)),
+        });
+        (has_key || self.text.as_ref() == Some(&finding.text))
+            && self.dataset.is_none() == finding.datasets.is_empty()
+            && self.deployed_by.is_none() == finding.deployed_by.is_empty()
+    }
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -104,11 +119,7 @@ impl Accepted {
                 && entry.cluster.as_ref().is_none_or(|cluster| *cluster == finding.cluster)
                 && entry.dataset.as_ref().is_none_or(|dataset| finding.datasets.contains(dataset))
                 && entry.deployed_by.as_ref().is_none_or(|path| finding.deployed_by.contains(path))
-                && entry.text.as_ref().is_none_or(|text| {
-                    *text == finding.text
-                        && entry.dataset.is_none() == finding.datasets.is_empty()
-                        && entry.deployed_by.is_none() == finding.deployed_by.is_empty()
-                })
+                && (entry.key.is_none() && entry.text.is_none() || entry.names(finding))
         };
         self.accept.iter().enumerate().find(covers).map(|(place, entry)| (place, &*entry.reason))
     }
@@ -139,12 +150,13 @@ pub(super) fn extended(text: &str, report: &Report, reason: &str) -> String {
         reason: reason.to_owned(),
         ..Entry::default()
     };
-    let of_finding = |it: &Finding| Entry {
-        cluster: Some(it.cluster.clone()),
-        dataset: it.datasets.first().cloned(),
-        deployed_by: it.deployed_by.first().cloned(),
-        text: Some(it.text.clone()),
-        ..entry(&it.path, it.rule)
+    let of_finding = |finding: &Finding| Entry {
+        cluster: Some(finding.cluster.clone()),
+        dataset: finding.datasets.first().cloned(),
+        deployed_by: finding.deployed_by.first().cloned(),
+        key: finding.key.clone(),
+        text: Some(finding.text.clone()),
+        ..entry(&finding.path, finding.rule)
     };
     let mut accept: Vec<Entry> =
         report.open(Level::Error).chain(report.open(Level::Unknown)).map(of_finding).collect();

@@ -1,7 +1,7 @@
 //! Compares a cluster with what it was on the base branch.
 
 use super::findings::{Judged, named};
-use super::{Finding, Level, Lint, State};
+use super::{Finding, Level, Lint, State, key};
 use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::manifests::Cluster;
 use crate::explain::Answers;
@@ -40,12 +40,14 @@ impl Lint<'_> {
         let mut judged = Judged { findings: Vec::new(), ..self.judge(old) };
         let level = if judged.deployment.is_some() { Level::Unknown } else { Level::Advice };
         let text = "this cluster of the base branch is gone, or is now defined in a way that Quorate does not see";
-        judged.add(
-            (level, "vanished"),
-            &Origin::Assumed,
-            text.to_owned(),
-            "if it was removed on purpose, accept this finding".to_owned(),
-        );
+        judged
+            .add(
+                (level, "vanished"),
+                &Origin::Assumed,
+                text.to_owned(),
+                "if it was removed on purpose, accept this finding".to_owned(),
+            )
+            .key = Some(key::GONE.to_owned());
         judged
     }
 
@@ -173,6 +175,14 @@ impl Lint<'_> {
                 )
             }
         };
-        judged.add((level, "unsafe-change"), &origin, text, fix).datasets = datasets;
+        // Accepting a change of unknown safety must not accept it once it is known to be unsafe.
+        let mut facts = vec![if level == Level::Unknown { "unknown" } else { "unsafe" }.to_owned()];
+        let backwards = differences(new, old).unwrap_or_default();
+        for (((name, from), _), (_, to)) in backwards.iter().zip(&changes) {
+            facts.push(format!("{name}={from}->{to}"));
+        }
+        let finding = judged.add((level, "unsafe-change"), &origin, text, fix);
+        finding.datasets = datasets;
+        finding.key = Some(facts.join(" "));
     }
 }

@@ -5,7 +5,7 @@ use std::hash::BuildHasher as _;
 
 use rustc_hash::FxBuildHasher;
 
-use super::{Examined, Finding, Level, Lint, State};
+use super::{Examined, Finding, Level, Lint, State, key};
 use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Replication, Risk, Source, Unknown};
 use crate::databases::manifests::{Cluster, split_place};
 use crate::databases::settings::System;
@@ -51,6 +51,7 @@ impl Judged {
             has_line: line > 0,
             deployed_by: Vec::from_iter(deployed_by.clone()),
             digest: None,
+            key: None,
         });
         &mut self.findings[end]
     }
@@ -111,12 +112,14 @@ impl Lint<'_> {
                 let exposures = cluster.risks.iter().filter_map(Risk::exposure);
                 for exposure in exposures.filter(|it| it.breaks(self.requirements).is_some()) {
                     let (rule, fix) = exposure.rule_and_fix();
-                    judged.add(
-                        (Level::Error, rule),
-                        &exposure.risk.origin,
-                        exposure.weakness.text,
-                        fix,
-                    );
+                    judged
+                        .add(
+                            (Level::Error, rule),
+                            &exposure.risk.origin,
+                            exposure.weakness.text.clone(),
+                            fix,
+                        )
+                        .key = Some(key::of_exposure(&exposure));
                 }
             }
             Ok(deployment) => {
@@ -125,25 +128,21 @@ impl Lint<'_> {
                 match deployment.survey(self.question) {
                     _ if Self::add_missing_nodes(&mut judged, &deployment) => {}
                     Ok(review) => self.add_review(&mut judged, &deployment, &review),
-                    Err(why) => drop(
-                        judged.add(
-                            (Level::Error, "invalid"),
-                            &deployment
-                                .topology
-                                .nodes
-                                .first()
-                                .map(|it| it.origins.member.clone())
-                                .unwrap_or_default(),
-                            why.replace(Replication::MORE_NODES, "; expected more nodes"),
-                            String::new(),
-                        ),
-                    ),
+                    Err(why) => {
+                        let first = deployment.topology.nodes.first();
+                        let origin =
+                            first.map(|node| node.origins.member.clone()).unwrap_or_default();
+                        let text = why.replace(Replication::MORE_NODES, "; expected more nodes");
+                        judged.add((Level::Error, "invalid"), &origin, text, String::new()).key =
+                            Some(key::of_invalid(&deployment, &deployment.datasets));
+                    }
                 }
                 judged.deployment = Some(deployment);
             }
         }
         for finding in judged.findings.iter_mut().filter(|it| it.rule == "unread") {
             finding.digest = Some(cluster.digest);
+            finding.key = Some(format!("content={:016x}", cluster.digest));
         }
         judged.examined.line = judged.examined.line.max(1);
         judged.examined.assumed.dedup();
@@ -190,14 +189,10 @@ impl Lint<'_> {
             let problem = problem.trim_start_matches(&format!("{}: ", deployment.system));
             let text =
                 format!("it cannot be served: {}", problem.replace(Replication::MORE_NODES, ""));
-            judged
-                .add(
-                    (Level::Error, "invalid"),
-                    &origin,
-                    text,
-                    "run more nodes, or ask for fewer replicas".to_owned(),
-                )
-                .datasets = dataset.map(named).unwrap_or_default();
+            let fix = "run more nodes, or ask for fewer replicas".to_owned();
+            let finding = judged.add((Level::Error, "invalid"), &origin, text, fix);
+            finding.key = Some(key::of_invalid(deployment, dataset));
+            finding.datasets = dataset.map(named).unwrap_or_default();
         }
     }
 
@@ -223,6 +218,7 @@ impl Lint<'_> {
             if !judged.findings.iter().any(is_known) {
                 let finding =
                     judged.add((level, rule), origin, exposure.weakness.text.clone(), fix);
+                finding.key = Some(key::of_exposure(exposure));
                 if rule == "ephemeral" {
                     // Each pool that keeps no data is a finding of its own, whatever its size.
                     finding.digest = Some(FxBuildHasher.hash_one(exposure.risk.nodes.first()));
@@ -269,12 +265,14 @@ impl Lint<'_> {
             size.filter(|_| deployment.topology.members("").len() == 1 && !is_counted)
         {
             self.add_losses_at_any_size(judged, deployment);
-            judged.add(
-                (Level::Unknown, "unknown"),
-                &Origin::Assumed,
-                "it is unknown how many nodes the cluster has".to_owned(),
-                size.remedy,
-            );
+            judged
+                .add(
+                    (Level::Unknown, "unknown"),
+                    &Origin::Assumed,
+                    "it is unknown how many nodes the cluster has".to_owned(),
+                    size.remedy,
+                )
+                .key = Some(key::SIZE.to_owned());
             return true;
         }
         false
@@ -289,12 +287,9 @@ impl Lint<'_> {
         {
             let (text, fix) =
                 ("it is unknown whether the other members run", "add the files that define them");
-            judged.add(
-                (Level::Unknown, "unknown"),
-                &Origin::Assumed,
-                text.to_owned(),
-                fix.to_owned(),
-            );
+            judged
+                .add((Level::Unknown, "unknown"), &Origin::Assumed, text.to_owned(), fix.to_owned())
+                .key = Some(key::OTHER_MEMBERS.to_owned());
             return true;
         }
         false
@@ -323,12 +318,14 @@ impl Lint<'_> {
                 "acknowledged writes can be lost, also with more nodes",
                 deployment.knowledge.fixes.get("durability"),
             );
-            judged.add(
-                (Level::Error, "durability"),
-                &Origin::Assumed,
-                text.to_owned(),
-                fix.copied().unwrap_or_default().to_owned(),
-            );
+            judged
+                .add(
+                    (Level::Error, "durability"),
+                    &Origin::Assumed,
+                    text.to_owned(),
+                    fix.copied().unwrap_or_default().to_owned(),
+                )
+                .key = Some(key::ANY_SIZE.to_owned());
         }
     }
 
@@ -374,6 +371,7 @@ impl Lint<'_> {
             }
             _ => String::new(),
         };
+        let key = key::of_unmet(unmet.requirement, self.requirements, group);
         for dataset in &datasets {
             let origin = fix.as_ref().map_or_else(
                 || dataset.origins.replicas.clone(),
@@ -381,9 +379,10 @@ impl Lint<'_> {
             );
             let finding = judged.add(kind, &origin, unmet.why.clone(), remedy.clone());
             (finding.datasets, finding.gravity) = (named(dataset), gravity);
+            finding.key = Some(key.clone());
         }
         if datasets.is_empty() {
-            judged.add(kind, &Origin::Assumed, unmet.why.clone(), String::new());
+            judged.add(kind, &Origin::Assumed, unmet.why.clone(), String::new()).key = Some(key);
         }
     }
 
@@ -459,16 +458,18 @@ impl Lint<'_> {
             Outcome::Inconclusive(open) => open.clone(),
             Outcome::Failed(_) => self.doubts(judged, deployment, system),
         };
-        for Unknown { assumed, remedy, cause, .. } in open {
-            let (origin, digest) = cause.unzip();
-            judged
-                .add(
-                    (Level::Unknown, "unknown"),
-                    &origin.unwrap_or_default(),
-                    format!("it is unknown whether {assumed}"),
-                    remedy,
-                )
-                .digest = digest;
+        for unknown in open {
+            let key = key::of_unknown(&unknown, deployment);
+            let (origin, digest) = unknown.cause.unzip();
+            let text = format!("it is unknown whether {}", unknown.assumed);
+            let finding = judged.add(
+                (Level::Unknown, "unknown"),
+                &origin.unwrap_or_default(),
+                text,
+                unknown.remedy,
+            );
+            finding.digest = digest;
+            finding.key = key;
         }
     }
 }

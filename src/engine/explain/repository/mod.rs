@@ -6,8 +6,10 @@
 mod accepted;
 mod against;
 mod checkout;
+mod earlier;
 mod findings;
 mod fixes;
+mod key;
 
 use rayon::prelude::*;
 use serde::Serialize;
@@ -63,6 +65,9 @@ pub struct Finding {
     /// Of two findings of one rule, the worse one has more.
     #[serde(skip)]
     gravity: usize,
+    /// What identifies it in a file of accepted findings, whatever its wording. Advice needs none.
+    #[serde(skip)]
+    key: Option<String>,
 }
 
 impl Finding {

@@ -103,7 +103,9 @@ fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<N
             (rack.at("affinity.nodeAffinity"), rack.get("nodeAffinityLabels").or(rack.get("zone")));
         if affinity.exists() && labels.or(spec.get("nodeAffinityLabels")).exists() {
             let remedy = "the operator lets a machine match either the affinity or the labels, so use only one of the two";
-            own.unknowns.push(affinity.doubt("the rack stays on its machines", remedy));
+            own.unknowns.push(
+                affinity.doubt("the rack stays on its machines", remedy).keyed("rack-machines"),
+            );
         }
         if sharing.truth("softPodAntiAffinity")? != Some(true) {
             own.keep_apart(&Tree::default(), true);

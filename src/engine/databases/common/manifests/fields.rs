@@ -75,7 +75,11 @@ fn add(table: &Table, tree: &Tree, prefix: &str, all: &mut Vec<Unknown>) {
             "Quorate does not know this field, so check its spelling and indentation".to_owned()
         };
         let assumed = format!("the field {prefix}{name} has no bearing on the quorum");
-        all.push(value.doubt(assumed, format!("{remedy}, or review it and accept this finding")));
+        all.push(
+            value
+                .doubt(assumed, format!("{remedy}, or review it and accept this finding"))
+                .keyed(format!("field {prefix}{name}")),
+        );
     }
 }
 

@@ -118,7 +118,8 @@ impl Container<'_> {
         let unknown = Unknown::opaque(
             "its Secrets have no settings of the database",
             "name each variable in env",
-        );
+        )
+        .keyed("secrets");
         Vec::from_iter(has_any.then(|| unknown.stated()))
     }
 
@@ -299,7 +300,11 @@ fn pods(repository: &Repository, object: &Tree, names: &[String]) -> (Pods, Opti
                 "the spread keeps these pods on different machines, though it also counts those of {}",
                 other.at("metadata.name").text()
             );
-            rule.doubt = Some(selector.doubt(assumed, "select only the pods of the database"));
+            rule.doubt = Some(
+                selector
+                    .doubt(assumed, "select only the pods of the database")
+                    .keyed(format!("spread-counts {}", other.at("metadata.name").text())),
+            );
         }
     }
     let scalers = ["HorizontalPodAutoscaler", "ScaledObject"]
@@ -310,7 +315,9 @@ fn pods(repository: &Repository, object: &Tree, names: &[String]) -> (Pods, Opti
             && it.at("spec.scaleTargetRef.name").is(object.at("metadata.name").text())
     }) {
         pods.unknowns.push(
-            scaler.doubt("the autoscaler keeps the number of servers", "remove the autoscaler"),
+            scaler
+                .doubt("the autoscaler keeps the number of servers", "remove the autoscaler")
+                .keyed("autoscaler"),
         );
     }
     (pods, budget.and(batch).err())

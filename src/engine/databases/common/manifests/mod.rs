@@ -267,6 +267,7 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
             pair[0].1, pair[1].1
         );
         Unknown::opaque(assumed, "give each server a volume of its own")
+            .keyed(format!("shared-volume {} {}", pair[0].1, pair[1].1))
     });
     let edits = |it: &Process| {
         it.scripts
@@ -301,6 +302,7 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
             unknowns.push(
                 volume
                     .doubt(format!("{name} keeps its data on a disk"), remedy)
+                    .keyed(format!("data-on-disk {name}"))
                     .risking(vec![risk]),
             );
         }
@@ -314,8 +316,9 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
         };
         if !profiles.is_empty() && all.iter().any(starts_without) {
             let remedy = "remove its profile, or name that in COMPOSE_PROFILES in .env";
-            let unknown =
-                profiles.doubt(format!("{name} is started, since it needs a profile"), remedy);
+            let unknown = profiles
+                .doubt(format!("{name} is started, since it needs a profile"), remedy)
+                .keyed(format!("profile {name}"));
             let optional = all.iter().filter(|it| it.profiles.digest() == profiles.digest());
             unknowns.push(Unknown {
                 otherwise: Otherwise::Down(optional.flat_map(|it| it.instances.clone()).collect()),
@@ -455,10 +458,12 @@ fn heed_local_volumes(repository: &Repository, cluster: &mut Cluster) {
     cluster.risks.retain(|it| it.kind != RiskKind::OneMachine);
     if let Ok(Deployment { knowledge, .. }) = &mut cluster.deployment {
         let risks = knowledge.risks.extract_if(.., |it| it.kind == RiskKind::OneMachine).collect();
-        let doubt = volume.doubt(
-            "the local volumes keep the pods on different machines",
-            "add a required podAntiAffinity",
-        );
+        let doubt = volume
+            .doubt(
+                "the local volumes keep the pods on different machines",
+                "add a required podAntiAffinity",
+            )
+            .keyed("local-volumes");
         knowledge.unknowns.push(doubt.risking(risks));
     }
 }

@@ -69,6 +69,7 @@ impl Rule {
         let doubt = (![HOST, ZONE, REGION].contains(&standard(key.text()))).then(|| {
             let assumed = format!("the label {} tells enough machines and zones apart", key.text());
             key.doubt(assumed, format!("use {HOST} for machines, and {ZONE} for zones"))
+                .keyed(format!("topology-key {}", key.text()))
         });
         Self { key, selector, is_required, spread: None, doubt }
     }
@@ -136,8 +137,11 @@ impl Pods {
             let [max_skew, min_domains] = ["maxSkew", "minDomains"]
                 .map(|name| constraint.get(name).count(name).ok().flatten());
             if max_skew.is_none() {
-                rule.doubt =
-                    Some(constraint.doubt("the pods are spread evenly", "set maxSkew to 1"));
+                rule.doubt = Some(
+                    constraint
+                        .doubt("the pods are spread evenly", "set maxSkew to 1")
+                        .keyed("max-skew"),
+                );
             }
             let min_domains = min_domains.filter(|count| *count > 1);
             rule.spread = Some(Spread { max_skew: max_skew.unwrap_or(1).max(1), min_domains });
@@ -186,7 +190,10 @@ impl Pods {
                 }
                 let assumed = "the anti-affinity covers the namespace of the pods, and keeps them on different machines";
                 rule.doubt = Some(
-                    selector.or(listed).doubt(assumed, "remove namespaces and namespaceSelector"),
+                    selector
+                        .or(listed)
+                        .doubt(assumed, "remove namespaces and namespaceSelector")
+                        .keyed("affinity-namespaces"),
                 );
             }
             self.rules.push(rule);
@@ -239,6 +246,7 @@ impl Pods {
                 Risk { kind: RiskKind::OneZone, nodes: self.names.clone(), origin: rule.origin() };
             self.unknowns.push(
                 rule.doubt("enough zones are left for the pods", "list their zones with In")
+                    .keyed("zones-left")
                     .risking(vec![risk]),
             );
         }

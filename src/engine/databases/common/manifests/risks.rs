@@ -238,10 +238,12 @@ impl<'a> Scheduler<'a> {
                     (_, Some(allowed))
                         if needed.is_some_and(|needed| allowed < needed.min(pods.names.len())) =>
                     {
-                        rule.key.doubt(
-                            "all pods find a machine",
-                            format!("let them use more than {allowed} of {key}"),
-                        )
+                        rule.key
+                            .doubt(
+                                "all pods find a machine",
+                                format!("let them use more than {allowed} of {key}"),
+                            )
+                            .keyed("schedulable")
                     }
                     (Some(Spread { min_domains: None, .. }), None) if key == HOST => {
                         Unknown::opaque("there is a machine for each pod", "set minDomains")
@@ -303,11 +305,10 @@ pub(crate) fn add_risks(deployment: &mut Deployment, all: &[Pods]) {
                 knowledge.risks.push(risk(RiskKind::Ephemeral, &pods.names, place));
             }
             Storage::Unknown(place, remedy) => knowledge.unknowns.push(
-                place.doubt("the data outlives its pod", remedy).risking(vec![risk(
-                    RiskKind::Ephemeral,
-                    &pods.names,
-                    place,
-                )]),
+                place
+                    .doubt("the data outlives its pod", remedy)
+                    .keyed("persistence")
+                    .risking(vec![risk(RiskKind::Ephemeral, &pods.names, place)]),
             ),
         }
         if let Some((most, place)) = &pods.batch {
@@ -332,7 +333,7 @@ pub(crate) fn add_risks(deployment: &mut Deployment, all: &[Pods]) {
         deployment
             .knowledge
             .unknowns
-            .push(Unknown::opaque("the rules keep the pods apart", remedy));
+            .push(Unknown::opaque("the rules keep the pods apart", remedy).keyed("pods-apart"));
     }
 }
 

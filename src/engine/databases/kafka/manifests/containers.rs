@@ -251,10 +251,13 @@ fn deployment(
         let defaults = defaults.into_iter().filter(|_| is_sample && !has_file).collect();
         brokers.extend(roles.contains(&Role::Voter).then_some(Broker { settings, defaults }));
         if process.files.iter().any(|(_, file)| file.is_unknown()) && process.pods.is_some() {
-            unknowns.push(Unknown::opaque(
-                format!("{} has no further settings", process.name),
-                "add the ConfigMaps that it mounts",
-            ));
+            unknowns.push(
+                Unknown::opaque(
+                    format!("{} has no further settings", process.name),
+                    "add the ConfigMaps that it mounts",
+                )
+                .keyed(format!("config-maps {}", process.name)),
+            );
         }
     }
     keep_voters(&mut nodes, servers);
@@ -287,7 +290,7 @@ fn unknown_voters(nodes: &[Node], servers: &[&Process]) -> Option<Unknown> {
     };
     let remedy = "list them in controller.quorum.voters, or as the initial controllers";
     (controllers > 1 && !servers.iter().any(is_settled))
-        .then(|| Unknown::opaque("all controllers vote", remedy))
+        .then(|| Unknown::opaque("all controllers vote", remedy).keyed("controllers-vote"))
 }
 
 /// Lets the list of voters decide which nodes are controllers, unless a script makes it.

@@ -218,7 +218,10 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
             "the pool {} inherits template.pod, which needs Strimzi 0.49",
             pool.at("metadata.name").text()
         );
-        deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "repeat it in the pool"));
+        deployment.knowledge.unknowns.push(
+            Unknown::opaque(assumed, "repeat it in the pool")
+                .keyed(format!("pool-template {}", pool.at("metadata.name").text())),
+        );
     }
     add_risks(&mut deployment, &pools.into_iter().map(|(_, pods)| pods).collect::<Vec<_>>());
     Ok(deployment)

@@ -209,10 +209,13 @@ fn msk(
         deployment.knowledge.unknowns.extend(fields::unknowns(&cluster.kind, body));
     }
     if is_guess {
-        deployment.knowledge.unknowns.push(Unknown::opaque(
-            "the cluster uses the configuration of the same name",
-            "name it in configuration_info",
-        ));
+        deployment.knowledge.unknowns.push(
+            Unknown::opaque(
+                "the cluster uses the configuration of the same name",
+                "name it in configuration_info",
+            )
+            .keyed("msk-configuration"),
+        );
     }
     Ok(deployment)
 }

@@ -207,9 +207,11 @@ fn add_doubts(deployment: &mut Deployment, own: &Tree, first: &Tree) {
         let (mine, theirs) = (value(own, path), value(first, path));
         if !mine.is(theirs.text()) {
             let assumed = format!("it is harmless that the members differ in {path}");
-            knowledge
-                .unknowns
-                .push(mine.or(theirs).doubt(assumed, "give all members the same value"));
+            knowledge.unknowns.push(
+                mine.or(theirs)
+                    .doubt(assumed, "give all members the same value")
+                    .keyed(format!("members-differ {path}")),
+            );
         }
     }
 }

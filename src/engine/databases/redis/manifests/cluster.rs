@@ -50,7 +50,9 @@ fn of_check(lines: &[Tree]) -> Result<Deployment, String> {
     unknowns.push(Unknown::opaque("every replica may take over", "use `CLUSTER NODES`").stated());
     if !has("All nodes agree") {
         let remedy = "the nodes disagree about them, so repeat the check once they agree";
-        unknowns.push(Unknown::opaque("the slots are where this node sees them", remedy));
+        unknowns.push(
+            Unknown::opaque("the slots are where this node sees them", remedy).keyed("slots"),
+        );
     }
     Ok(deployment)
 }
