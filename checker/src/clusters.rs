@@ -38,6 +38,12 @@ pub(crate) enum Unclear {
     Open(&'static str),
     /// This read returned a value that was never written.
     UnwrittenValue(u32),
+    /// The initial value is written, as by a delete.
+    InitialAgain,
+}
+
+impl Unclear {
+    pub(crate) const REPEATED: &str = "a value is written twice";
 }
 
 impl Clusters {
@@ -62,9 +68,12 @@ impl Clusters {
         let items = || interned.items(ops).filter(counts);
         for item in items() {
             match item.action {
+                Action::Write(value) if value == interned.initial => {
+                    return Err(Unclear::InitialAgain);
+                }
                 Action::Write(value) => {
                     if number.insert(value, clusters.all.len() as u32).is_some() {
-                        return Err(Unclear::Open("a value is written twice"));
+                        return Err(Unclear::Open(Unclear::REPEATED));
                     }
                     clusters.all.push(Cluster::written(value, &item));
                 }

@@ -13,14 +13,16 @@ use quorate_checker::{
 };
 use quorate_engine::runs::judge::{
     CheckedFiles, CheckedProperty, Examined, Headline, Mark, Until, combined, examine,
+    named_anomalies,
 };
 use quorate_engine::runs::source::client_logs;
 use quorate_engine::runs::store::RunDir;
 use quorate_engine::support::time::{Nanos, parse_duration};
 use quorate_engine::support::wording::and_more;
+use quorate_engine::workloads::NamedAnomaly;
 use quorate_output::report::{
     self, StalenessResult, conditions, counted, documents_json, explanation, isolation_levels,
-    keys_json, not_linearizable_either, wrap,
+    keys_json, other_violations, wrap,
 };
 use serde_json::{Value, json};
 
@@ -337,6 +339,7 @@ fn check_loaded(args: &CheckArgs, path: &Path, loaded: &Loaded, limits: Limits) 
         let one = OneConsistency::new(consistency, examined);
         Found {
             keys: one.assessment(),
+            anomalies: Vec::new(),
             asked: CheckedProperty::consistency(consistency),
             verdict: one.verdict(),
             shown: one.shown(),
@@ -351,9 +354,9 @@ fn check_loaded(args: &CheckArgs, path: &Path, loaded: &Loaded, limits: Limits) 
 
 /// Combines a result with what was read, for output.
 fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checked {
-    let Found { keys, asked, verdict: found, shown, details, mut json } = found;
+    let Found { keys, anomalies, asked, verdict: found, shown, details, mut json } = found;
     let assessment = loaded.assess(keys, asked.property());
-    let headline = asked.headline(&assessment, limits.over());
+    let headline = asked.headline_naming(&anomalies, &assessment, limits.over());
     let verdict = assessment.conclusion().verdict();
     let shown = if verdict == found { &shown } else { verdict.name() };
     // A counterexample from a history that was misunderstood would be a false accusation.
@@ -387,6 +390,8 @@ fn not_read(path: &Path, over: &str) -> Checked {
 struct Found {
     /// The results for its keys.
     keys: Assessment,
+    /// The anomaly of each invalid key.
+    anomalies: Vec<NamedAnomaly>,
     asked: CheckedProperty,
     /// The verdict on the recorded operations, regardless of caveats about the recording.
     verdict: Verdict,
@@ -420,7 +425,8 @@ fn on_isolation(
     }
     let (shown, details, json) = on_level(level, &result[0]);
     let (keys, asked) = (Assessment::of_results(result), CheckedProperty::isolation(level));
-    Ok(Some(Found { keys, asked, verdict: result[0].verdict(), shown, details, json }))
+    let anomalies = named_anomalies(recorded, result);
+    Ok(Some(Found { keys, anomalies, asked, verdict: result[0].verdict(), shown, details, json }))
 }
 
 /// The result for each isolation level; empty if the object has no transactions.
@@ -465,12 +471,14 @@ fn all_conditions(
         "staleness": more.then(|| StalenessResult::from(&staleness)),
     });
     json["keys"] = keys_json(&results);
+    let anomalies = named_anomalies(recorded, &results);
     Found {
         keys: Assessment::of_results(&results),
         asked: CheckedProperty::of(recorded.object),
         verdict,
         shown: verdict.name().to_owned(),
-        details: keys_text(&results) + &details,
+        details: keys_text(&results, &anomalies) + &details,
+        anomalies,
         json,
     }
 }
@@ -557,8 +565,8 @@ impl<'p> Facts<'p> {
     }
 }
 
-/// How the keys were decided, and the first counterexamples.
-pub(super) fn keys_text(results: &[KeyResult]) -> String {
+/// How the keys were decided, and the first counterexamples. `anomalies` has one for each invalid key.
+pub(super) fn keys_text(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> String {
     let mut out = String::new();
     for (engine, why, count) in engines(results) {
         let keys = counted(count as u64, "key");
@@ -576,11 +584,12 @@ pub(super) fn keys_text(results: &[KeyResult]) -> String {
                 told += 1;
                 out += &format!("\n{}", explanation(story));
             }
-            Finding::Invalid { anomaly, .. } => others.push((key.unwrap_or_default(), *anomaly)),
+            Finding::Invalid { .. } => others.push(key.unwrap_or_default()),
             Finding::Unknown { .. } => undecided.push(result),
         }
     }
-    out += &not_linearizable_either(&others);
+    let others: Vec<_> = others.into_iter().zip(anomalies.iter().skip(told).copied()).collect();
+    out += &other_violations(&others);
     if told > 0 {
         out + &left_undecided(&undecided)
     } else {

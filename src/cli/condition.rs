@@ -48,7 +48,10 @@ const ALL: &[ConditionArg] = &[
     arg("monotonic-reads", "A process never reads an older state than before"),
     arg("monotonic-writes", "A process's writes take effect in order"),
     arg("writes-follow-reads", "A process's writes take effect after the writes that it has read"),
-    arg("convergence", "Once writes have stopped, all processes read the same value"),
+    arg(
+        "convergence",
+        "Once writes have stopped, all processes read the same value (also: eventual)",
+    ),
     arg("strict-serializable", "Transactions: one order of all that respects real time"),
     arg(
         "strong-session-serializable",
@@ -103,7 +106,9 @@ impl ValueEnum for ConditionArg {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.name).help(self.help))
+        // The other commands call the guarantee of convergence eventual consistency.
+        let alias = self.is(Consistency::Convergence.name()).then_some("eventual");
+        Some(PossibleValue::new(self.name).help(self.help).aliases(alias))
     }
 }
 
@@ -139,7 +144,7 @@ pub(super) fn on_level(level: Isolation, result: &KeyResult) -> (String, String,
     let (shown, details) = match &result.finding {
         Finding::Valid { .. } => (format!("valid: {level} holds"), String::new()),
         Finding::Unknown { .. } => {
-            (format!("unknown: {level} is undecided"), keys_text(slice::from_ref(result)))
+            (format!("unknown: {level} is undecided"), keys_text(slice::from_ref(result), &[]))
         }
         Finding::Invalid { explanation: story, .. } => {
             (format!("invalid: {level} is violated"), format!("\n{}", explanation(story)))

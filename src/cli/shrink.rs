@@ -14,7 +14,7 @@ use quorate_engine::runs::store::RunDir;
 use quorate_engine::support::escape;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::workloads::{Clients, RunSpec};
+use quorate_engine::workloads::{Clients, NamedAnomaly, RunSpec};
 use quorate_output::report::{VerdictFile, configuration, counted, entry, wrap};
 use serde_json::json;
 
@@ -54,7 +54,7 @@ pub(super) struct ShrinkArgs {
     seed: Option<Seed>,
     /// Anomaly to preserve (default: the most relevant one).
     #[arg(long, value_name = "NAME", value_parser = anomaly)]
-    anomaly: Option<Anomaly>,
+    anomaly: Option<NamedAnomaly>,
     /// Time limit, after which the smallest reproduction so far is the result.
     #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration, default_value = "30s")]
     time: Nanos,
@@ -65,8 +65,10 @@ pub(super) struct ShrinkArgs {
     output: OutputArgs,
 }
 
-fn anomaly(name: &str) -> Result<Anomaly, String> {
-    find_named(&Anomaly::REGISTER, Anomaly::name, name)
+fn anomaly(name: &str) -> Result<NamedAnomaly, String> {
+    let mut all = Anomaly::REGISTER.map(NamedAnomaly::from).to_vec();
+    all.push(NamedAnomaly::ZOMBIE_READ);
+    find_named(&all, NamedAnomaly::name, name)
 }
 
 impl ShrinkArgs {
@@ -112,9 +114,9 @@ fn shrink_stuck(
     drop(progress);
     let Some(smallest) = smallest else {
         if interrupt.pressed() {
-            return not_shrunk(workload, seed, &Unshrinkable::Interrupted);
+            return not_shrunk(args, workload, seed, &Unshrinkable::Interrupted);
         }
-        return not_shrunk(workload, seed, &Unshrinkable::NoViolation);
+        return not_shrunk(args, workload, seed, &Unshrinkable::NoViolation);
     };
     let saved = save(&smallest, args.save.as_ref())?.path;
     let json = || {
@@ -144,8 +146,17 @@ fn shrink_stuck(
 }
 
 /// Prints why the run was not shrunk.
-fn not_shrunk(workload: &RunSpec, seed: Seed, why: &Unshrinkable) -> Result<Exit> {
-    print(&format!("{}, seed {seed}: {why}\n", workload.name))?;
+fn not_shrunk(
+    args: &ShrinkArgs,
+    workload: &RunSpec,
+    seed: Seed,
+    why: &Unshrinkable,
+) -> Result<Exit> {
+    let text = match (why, args.anomaly) {
+        (Unshrinkable::Another { found, .. }, Some(wanted)) => shrink::not_shown(wanted, found),
+        _ => why.to_string(),
+    };
+    print(&format!("{}, seed {seed}: {text}\n", workload.name))?;
     Ok(if *why == Unshrinkable::Interrupted { Exit::Unknown } else { Exit::NotAsExpected })
 }
 
@@ -198,7 +209,7 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
         Err(Unshrinkable::NoViolation) if args.anomaly.is_none() => {
             return shrink_stuck(args, &workload, seed, interrupt);
         }
-        Err(error) => return not_shrunk(&workload, seed, &error),
+        Err(error) => return not_shrunk(args, &workload, seed, &error),
     };
     let exit = report(args, &workload, Some(seed), &shrunk, interrupt)?;
     if is_out_of_time {
@@ -224,10 +235,12 @@ fn shrink_real(args: &ShrinkArgs, real: &RunSpec, interrupt: Interrupt) -> Resul
         args.output.print(json, || wrap(&format!("{}: {why}", real.name), 0, 2))?;
         Ok(exit)
     };
-    let found = verdict.violations.iter().map(|violation| violation.anomaly);
+    let found = verdict.violations.iter().map(|violation| violation.anomaly.into());
+    let zombie = args.anomaly.filter(|wanted| wanted.is_zombie_read && verdict.has_zombie_reads());
+    let found = zombie.into_iter().chain(found);
     let found = found.filter(|found| args.anomaly.is_none_or(|wanted| wanted == *found));
-    let Some(anomaly) = found.min_by_key(|anomaly| most_telling(real.expect, *anomaly)) else {
-        let wanted = args.anomaly.map_or("violation", Anomaly::name);
+    let Some(anomaly) = found.min_by_key(|anomaly| most_telling(real.expect, anomaly.class)) else {
+        let wanted = args.anomaly.map_or("violation", NamedAnomaly::name);
         return without_script(format!("the run shows no {wanted}"), Exit::NotAsExpected);
     };
     let cannot = |why: &str| {
@@ -237,7 +250,7 @@ fn shrink_real(args: &ShrinkArgs, real: &RunSpec, interrupt: Interrupt) -> Resul
         )
     };
     let model = match real.model() {
-        Ok(_) if !Anomaly::REGISTER.contains(&anomaly) => {
+        Ok(_) if !Anomaly::REGISTER.contains(&anomaly.class) => {
             return cannot("models only have registers");
         }
         Ok(model) => model,
@@ -300,7 +313,14 @@ fn as_text(workload: &RunSpec, seed: Option<Seed>, shrunk: &Shrunk, saved: &Save
         Some(seed) => format!("{}: {config}; seed {seed}\n\n", workload.name),
         None => wrap(&format!("The model of {}: {config}", workload.name), 0, 2) + "\n",
     };
-    entry(&mut text, "anomaly", shrunk.anomaly.name());
+    entry(&mut text, "anomaly", shrunk.shown.name());
+    if shrunk.shown.class != shrunk.anomaly && !shrunk.shown.is_zombie_read {
+        entry(
+            &mut text,
+            "",
+            "In the run, a read only missed the write. In this script, the write is also lost.",
+        );
+    }
     if seed.is_some() {
         entry(&mut text, "before", &sized(shrunk.before));
         entry(&mut text, "after", &sized(shrunk.after));

@@ -8,8 +8,9 @@ use quorate_checker::{
     Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, Object, Property,
     ReadError, StreamResult, StreamRouter, Value, Verdict, check_in_parallel,
 };
-use quorate_engine::runs::judge::{CheckedProperty, Until, examine};
+use quorate_engine::runs::judge::{CheckedProperty, Until, examine, named_anomalies};
 use quorate_engine::runs::source::ensure_readable_twice;
+use quorate_engine::workloads::NamedAnomaly;
 use quorate_output::report::counted;
 use serde_json::json;
 
@@ -38,7 +39,8 @@ pub(super) fn check(
         .with_context(in_file)?;
     let cut_short = limits.over();
     let mut keys = Keys::sort(&router, streamed);
-    let (mut results, doubts_of_keys) = read_again(args, path, &keys.again, limits.budget)?;
+    let (mut results, anomalies, doubts_of_keys) =
+        read_again(args, path, &keys.again, limits.budget)?;
     let cut_short = cut_short.or_else(|| limits.over().filter(|_| !keys.again.is_empty()));
     if cut_short.is_some() {
         keys.keep_violations(&mut results);
@@ -65,14 +67,15 @@ pub(super) fn check(
         truncated: source.truncated(),
         notes: first_gap.into_iter().chain(source.notes().to_vec()).collect(),
     };
-    let text = facts.heading(verdict.name()) + &keys.text(&results, &gaps) + &run.text();
+    let text =
+        facts.heading(verdict.name()) + &keys.text(&results, &anomalies, &gaps) + &run.text();
     let json = facts.document(json!({
         "verdict": verdict.name(),
         "valid_keys_not_listed": keys.valid,
         "keys": keys.json(&results),
     }));
     let asked = CheckedProperty::of(Object::Register);
-    let headline = asked.headline(&assessment, limits.over());
+    let headline = asked.headline_naming(&anomalies, &assessment, limits.over());
     Ok(Checked { headline, text, json, grounds: (asked, assessment) })
 }
 
@@ -155,7 +158,7 @@ impl Keys {
     }
 
     /// The lines below the heading. `results` are those of the registers that were read again.
-    fn text(&self, results: &[KeyResult], gaps: &[Gap]) -> String {
+    fn text(&self, results: &[KeyResult], anomalies: &[NamedAnomaly], gaps: &[Gap]) -> String {
         let mut text = String::new();
         if self.valid > 0 {
             let why = "no value is rewritten while reads may return it";
@@ -165,7 +168,7 @@ impl Keys {
         if gaps.iter().any(Gap::voids_violations) {
             return text;
         }
-        text += &keys_text(results);
+        text += &keys_text(results, anomalies);
         if !self.others.is_empty() {
             let count = counted(self.others.len() as u64, "more key");
             let _ = writeln!(text, "\nNot linearizable either: {count}");
@@ -183,14 +186,14 @@ impl Keys {
     }
 }
 
-/// Reads the file again, and checks the whole histories of some registers. Also returns the doubts about their
-/// counterexamples.
+/// Reads the file again, and checks the whole histories of some registers. Also returns their anomalies, and the doubts
+/// about their counterexamples.
 fn read_again(
     args: &CheckArgs,
     path: &Path,
     keys: &[Option<Value>],
     budget: Budget,
-) -> Result<(Vec<KeyResult>, Vec<Gap>)> {
+) -> Result<(Vec<KeyResult>, Vec<NamedAnomaly>, Vec<Gap>)> {
     if keys.is_empty() {
         return Ok(Default::default());
     }
@@ -204,5 +207,6 @@ fn read_again(
     // Other gaps may only arise because the remaining keys were left out.
     let doubts =
         assessment.gaps().iter().filter(|gap| matches!(gap, Gap::Misread(_))).cloned().collect();
-    Ok((results, doubts))
+    let anomalies = named_anomalies(&recorded, &results);
+    Ok((results, anomalies, doubts))
 }

@@ -11,7 +11,8 @@ use quorate_engine::campaigns::calibrate::Power;
 use quorate_engine::campaigns::nightly::{About, Campaign, Lock, Night, ensure_manifest};
 use quorate_engine::campaigns::torture::live::LiveCampaign;
 use quorate_engine::campaigns::torture::{
-    self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
+    self, AssessedRow, CampaignManifest, CampaignStore, Inconclusive, Plan, Shard, Stop,
+    StoredRows, Tally,
 };
 use quorate_engine::support::escape::shell_path;
 use quorate_engine::support::extra;
@@ -248,6 +249,11 @@ impl TortureArgs {
             return Some(Next::new(purpose, longer.as_ref().unwrap_or(line)));
         }
         let mut tested = tested(tally.inconclusive.first().map_or(0, |it| it.workload_index));
+        if tally.inconclusive.first().is_some_and(Inconclusive::is_undecided)
+            && let Some(next) = tested.without_deletes()
+        {
+            return Some(next);
+        }
         // The faults of one seed may leave the cluster no time, however long its run is.
         if self.runs.is_some_and(|runs| runs < RUNS_ENOUGH) && !tested.workload.is_real() {
             tested.line = tested.line.with("runs", RUNS_ENOUGH).with("ops", manifest.ops.max(1000));

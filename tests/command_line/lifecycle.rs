@@ -43,6 +43,49 @@ fn a_runbook_replays_and_shrinks_to_the_steps_that_matter() {
     shell.quorate(&format!("run {}", shrunk["saved"].as_str().unwrap())).ends(0);
 }
 
+#[test]
+fn every_command_calls_a_zombie_read_so() {
+    let shell = Shell::new();
+    let mut texts = vec![shell.quorate("run lifecycle/tombstones --seed 1").ends(0).out];
+    let run = shell.only_run();
+    texts.push(shell.quorate(&format!("check {run}/history.jsonl")).ends(1).out);
+    for options in ["", " --anomaly zombie-read", " --anomaly lost-write"] {
+        texts.push(shell.quorate(&format!("shrink {run}{options}")).ends(0).out);
+    }
+    for text in texts {
+        assert!(text.contains("zombie-read"), "{text}");
+        assert!(!text.contains("lost-write") && !text.contains("stale-read"), "{text}");
+    }
+    let campaign = shell.quorate("torture lifecycle/tombstones --runs 2").ends(0).out;
+    assert!(campaign.contains("found: zombie-read in 2 runs"), "{campaign}");
+    let shrunk = shell.quorate(&format!("shrink {run} --json")).ends(0).json();
+    assert_eq!(shrunk["anomaly"], "lost-write");
+}
+
+#[test]
+fn shrinking_preserves_a_zombie_read_and_invents_none() {
+    for (deletes, code, expected) in
+        [("0.3", 0, "zombie-read on key"), ("0", 1, "no register shows a zombie-read")]
+    {
+        let shell = Shell::new();
+        let run = "run --protocol lww -r 1 -w 1 --ops 300 --seed 1 --delete-fraction";
+        shell.quorate(&format!("{run} {deletes}")).ends(1);
+        let text = shell.quorate("shrink --anomaly zombie-read").ends(code).out;
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn deletes_are_named_as_the_reason_that_sequential_consistency_is_undecided() {
+    let shell = Shell::new();
+    let text =
+        shell.quorate("run zookeeper --delete-fraction 0.1 --expect promise --seed 1").ends(2).out;
+    assert!(text.contains("cannot be checked with deletes"), "{text}");
+    assert!(text.contains("without deletes") && !text.contains("longer run"), "{text}");
+    let check = format!("check {} --consistency eventual --json", shell.only_run());
+    assert!(shell.quorate(&check).ends(0).out.contains("\"convergence\""));
+}
+
 /// Returns how many runs kept a guarantee without stale reads, and how many showed an anomaly where nothing is guaranteed.
 fn run_random_runbooks(seeds: std::ops::Range<u64>) -> [u32; 2] {
     let mut counts = [0; 2];

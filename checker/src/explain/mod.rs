@@ -74,6 +74,39 @@ pub fn explain(
     Explanation { title, story, timeline: timeline(&bars) }
 }
 
+/// The read and the delete that it has missed, if the operations of a counterexample show that.
+fn missed_delete(
+    anomaly: Anomaly,
+    items: &[Item],
+    key: &KeyHistory,
+    values: &Values,
+) -> Option<stale::Stale> {
+    if !matches!(anomaly, Anomaly::StaleRead | Anomaly::LostWrite) || items.len() > TOLD_MAX {
+        return None;
+    }
+    stale::find(items.iter().copied())
+        .filter(|stale| is_delete(&key.ops[stale.missed as usize], values))
+}
+
+impl Counterexample {
+    /// Whether a read returned deleted data. The released `Anomaly` has no variant for that.
+    #[doc(hidden)]
+    pub fn is_zombie_read(
+        &self,
+        key: &KeyHistory,
+        values: &Values,
+        rules: &RegisterOptions,
+    ) -> bool {
+        let interned = InternedRules::new(rules, values);
+        let items: Vec<Item> = self
+            .ops
+            .iter()
+            .filter_map(|cited| interned.cited(&key.ops, *cited, self.until))
+            .collect();
+        missed_delete(self.anomaly, &items, key, values).is_some()
+    }
+}
+
 /// The title of a counterexample, such as "stale-read on key 7: a read missed a write …".
 fn title(anomaly: Anomaly, key: Option<&Datum>) -> String {
     format!("{anomaly}{}: {}", on_key(key), meaning(anomaly))
@@ -351,13 +384,10 @@ impl Explainer<'_> {
 
     /// The title and the proof if the write that a read has missed is a delete.
     fn zombie_read(&self, anomaly: Anomaly) -> Option<(String, Vec<String>)> {
-        if !matches!(anomaly, Anomaly::StaleRead | Anomaly::LostWrite) {
-            return None;
-        }
-        let stale::Stale { read, missed } = stale::find(self.cited.iter().map(|cited| cited.item))?;
+        let items: Vec<Item> = self.cited.iter().map(|cited| cited.item).collect();
+        let stale::Stale { read, missed } = missed_delete(anomaly, &items, self.key, self.values)?;
         let find = |op: u32| self.cited.iter().find(|cited| cited.item.op == op);
-        let (read, delete) =
-            (find(read)?, find(missed).filter(|it| is_delete(&it.op, self.values))?);
+        let (read, delete) = (find(read)?, find(missed)?);
         let (r, d, old) = (&read.name, &delete.name, self.value(read.item.action.observes()?));
         let mut story = self.introductions();
         story.push(format!("Then {d} had returned before {r} began, so {r} must find nothing, or a value that was written since."));

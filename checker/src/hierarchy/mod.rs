@@ -39,7 +39,7 @@ use crate::effort::{Effort, Exhausted};
 use crate::history::KeyHistory;
 use crate::linear::{InternedRules, RegisterOptions};
 use crate::named::{converted_by_name, named};
-use crate::value::{ValueId, Values};
+use crate::value::{Value, ValueId, Values};
 use crate::verdict::{Budget, Verdict};
 pub(crate) use sessions::needs_reordered_writes;
 use steps::Sessions;
@@ -194,6 +194,9 @@ pub struct Link {
     pub then: Option<u32>,
 }
 
+/// A read that finds nothing may have seen any delete, so the order of the values is unknown.
+const DELETES: &str = "this model cannot be checked with deletes";
+
 /// The consistency models that require an order of the values. All but the first also depend on sessions.
 const BY_ORDER: [Consistency; 9] = [
     Consistency::Regular,
@@ -263,6 +266,10 @@ pub(crate) fn hierarchy_among(
             }
             Some(Err(unclear)) => {
                 let result = match unclear {
+                    Unclear::InitialAgain if rules.initial == Value::Nil => {
+                        ModelResult::Undecided(DELETES)
+                    }
+                    Unclear::InitialAgain => ModelResult::Undecided(Unclear::REPEATED),
                     Unclear::Open(why) => ModelResult::Undecided(why),
                     Unclear::UnwrittenValue(read) => {
                         ModelResult::Violated(Violation::UnwrittenValue { read })

@@ -1,6 +1,6 @@
 //! The interface to the keys of a history of any object. Operations are identified by event positions.
 
-use super::{Decision, KeyResult};
+use super::{Decision, Finding, KeyResult};
 use crate::call::{Call, OPEN};
 use crate::certificate::{CitedCall, KeyCertificate};
 use crate::datum::Datum;
@@ -33,6 +33,10 @@ pub(super) trait Keys: Send + Sync {
     }
     /// Whether a session guarantee holds on some key only if the writes of a process took effect out of order.
     fn needs_reordered_writes(&self, _: Consistency) -> bool {
+        false
+    }
+    /// Whether the counterexample of a key is a read of deleted data.
+    fn is_zombie_read(&self, _number: usize, _: &Finding) -> bool {
         false
     }
     fn check(&self, keys: Vec<usize>, budget: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_>;

@@ -190,6 +190,12 @@ impl LoadedHistory {
         self.keys.needs_reordered_writes(consistency)
     }
 
+    /// Whether the counterexample of the key with this number is a read of deleted data.
+    #[doc(hidden)]
+    pub fn is_zombie_read(&self, number: usize, result: &KeyResult) -> bool {
+        self.keys.is_zombie_read(number, &result.finding)
+    }
+
     /// Lazily checks all keys in order.
     pub fn check(&self, budget: Budget) -> impl Iterator<Item = KeyResult> + '_ {
         self.check_keys(0..self.key_count, budget)

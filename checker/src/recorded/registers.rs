@@ -115,6 +115,23 @@ impl Keys for Registers {
         })
     }
 
+    fn is_zombie_read(&self, number: usize, finding: &Finding) -> bool {
+        let Finding::Invalid { anomaly, ref ops, until, minimal, .. } = *finding else {
+            return false;
+        };
+        let key = &self.history.keys[number];
+        let by_index = |cited: &CitedCall| {
+            let op = key.ops.binary_search_by_key(&cited.call, |op| op.call).ok()?;
+            Some(Cited { op: op as u32, as_write: cited.as_write })
+        };
+        let ops = ops.iter().filter_map(by_index).collect();
+        Counterexample { anomaly, ops, until, minimal }.is_zombie_read(
+            key,
+            &self.history.values,
+            &self.rules(number),
+        )
+    }
+
     fn check(&self, keys: Vec<usize>, budget: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_> {
         let by_key = keys.clone().into_iter().map(|number| (number, self.interned(number)));
         let reports = check_each(&self.history, &self.rules, by_key, budget);

@@ -80,6 +80,7 @@ pub fn staleness(
     let clusters = Clusters::new(&key.ops, InternedRules::new(rules, values)).map_err(
         |unclear| match unclear {
             Unclear::Open(why) => why,
+            Unclear::InitialAgain => Unclear::REPEATED,
             Unclear::UnwrittenValue(_) => "a read returned a value that was never written",
         },
     )?;

@@ -1,6 +1,6 @@
 //! The next command after a run or a campaign has failed, or was inconclusive.
 
-use quorate_checker::Budget;
+use quorate_checker::{Budget, Consistency};
 use quorate_engine::databases::settings::DatabaseSettings;
 use quorate_engine::model::promise::{Condition, Hazards, keeps_acknowledged, promise};
 use quorate_engine::model::protocol::Object;
@@ -207,6 +207,20 @@ impl Tested<'_> {
             line = line.with("read-fraction", "0.5");
         }
         Self { line, ..*self }
+    }
+
+    /// For an undecided test; `None` unless deletes keep the checker from deciding its guarantee, however long it runs.
+    pub(in crate::cli) fn without_deletes(&self) -> Option<Next> {
+        let models = self.workload.promise().condition.consistencies();
+        let needs_distinct_values =
+            models.contains(&Consistency::Sequential) || models.contains(&Consistency::Regular);
+        if !(needs_distinct_values && self.workload.has_deletes()) {
+            return None;
+        }
+        Next::checked(
+            "This tests the guarantee without deletes",
+            &self.line.with("delete-fraction", "0"),
+        )
     }
 
     /// For a test that has been lengthened.

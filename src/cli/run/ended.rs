@@ -1,7 +1,7 @@
 //! Prints the outcome of `quorate run`, and writes its page.
 
 use anyhow::{Context, Result};
-use quorate_checker::Gap;
+use quorate_checker::{Conclusion, Gap};
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::protocol::Object;
 use quorate_engine::runs::judge::{Headline, checked_as};
@@ -123,7 +123,11 @@ impl Ended<'_> {
                 &longer.line.with("nemesis", first.kind.name),
             );
         }
-        enough.without_guarantee().or_else(|| longer.after_too_little())
+        let is_undecided = matches!(guarantee.conclusion(), Conclusion::Undecided(_));
+        enough
+            .without_guarantee()
+            .or_else(|| enough.without_deletes().filter(|_| is_undecided))
+            .or_else(|| longer.after_too_little())
     }
 
     /// The failure of a user's server has the exit code of a violation. For other nodes, scripts rely on the code of an error.

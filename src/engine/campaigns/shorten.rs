@@ -7,14 +7,14 @@ use quorate_checker::{Anomaly, Cancel};
 use crate::runs::judge::anomalies_of;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
+use crate::workloads::{NamedAnomaly, RunSpec};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
 /// Removes single steps as long as the script still shows the anomaly, or until `go_on` returns false.
 pub(super) fn shorten(
     workload: &RunSpec,
     mut lines: Vec<ScriptLine>,
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     go_on: &mut dyn FnMut() -> bool,
 ) -> Vec<ScriptLine> {
     loop {
@@ -41,7 +41,7 @@ pub(super) fn scripted(workload: &RunSpec, lines: &[ScriptLine]) -> RunSpec {
 }
 
 /// Whether the workload's script is valid and shows this anomaly.
-pub(super) fn shows(workload: &RunSpec, anomaly: Anomaly) -> bool {
+pub(super) fn shows(workload: &RunSpec, anomaly: NamedAnomaly) -> bool {
     let config = Arc::new(workload.config.clone());
     if workload.script.as_ref().is_none_or(|script| script.perform(&config).is_err()) {
         return false;
@@ -51,6 +51,7 @@ pub(super) fn shows(workload: &RunSpec, anomaly: Anomaly) -> bool {
 }
 
 /// Whether a reproduction of an anomaly may show these. A lost write is a stale read, too, but not the other way round.
-pub(super) fn is_among(anomaly: Anomaly, found: &[Anomaly]) -> bool {
-    found.contains(&anomaly) || anomaly == Anomaly::StaleRead && found.contains(&Anomaly::LostWrite)
+pub(super) fn is_among(anomaly: NamedAnomaly, found: &[NamedAnomaly]) -> bool {
+    let lost = NamedAnomaly { class: Anomaly::LostWrite, ..anomaly };
+    found.contains(&anomaly) || anomaly.class == Anomaly::StaleRead && found.contains(&lost)
 }

@@ -56,7 +56,7 @@ pub use schedule::{Branch, Schedule};
 pub(crate) use servers::{server_settings, unknown_settings, unknown_settings_caveat};
 pub use spec::RunSpec;
 pub(crate) use symptom::ZOMBIE_READ;
-pub use symptom::{Symptom, Symptoms};
+pub use symptom::{NamedAnomaly, Symptom, Symptoms};
 pub(crate) use variation::Conflict;
 
 use quorate_checker::Anomaly;

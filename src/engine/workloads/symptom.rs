@@ -2,7 +2,9 @@
 //! symptoms count how often clients observed a problem.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
+use quorate_checker::Anomaly;
 use serde::Serialize;
 
 use crate::model::protocol::names;
@@ -54,10 +56,53 @@ pub struct Symptoms {
     /// Programs match `Symptom` exhaustively, so this one has no variant.
     #[serde(rename = "zombie-read", skip_serializing_if = "crate::worlds::is_zero")]
     pub(crate) zombie_reads: u64,
+    /// The keys whose counterexample is a zombie read, each with its class. The released `Violation` has no field for that.
+    #[serde(skip)]
+    pub(crate) zombie_keys: BTreeMap<String, Anomaly>,
 }
 
 /// The name of a read that returns deleted data. As an `Anomaly`, it is a stale read or a lost write.
 pub(crate) const ZOMBIE_READ: &str = "zombie-read";
+
+/// An anomaly as all text calls it. Programs match `Anomaly` exhaustively, so a zombie read has no variant there.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct NamedAnomaly {
+    /// What JSON and the identifiers of findings call it.
+    pub class: Anomaly,
+    pub is_zombie_read: bool,
+}
+
+impl NamedAnomaly {
+    /// Any read of deleted data, whether or not the delete is lost for good.
+    pub const ZOMBIE_READ: Self = Self { class: Anomaly::StaleRead, is_zombie_read: true };
+
+    pub fn name(self) -> &'static str {
+        if self.is_zombie_read { ZOMBIE_READ } else { self.class.name() }
+    }
+
+    /// The names of some anomalies in their order, each once.
+    pub fn names(all: impl IntoIterator<Item = Self>) -> Vec<&'static str> {
+        let mut names = Vec::new();
+        for name in all.into_iter().map(Self::name) {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names
+    }
+}
+
+impl From<Anomaly> for NamedAnomaly {
+    fn from(class: Anomaly) -> Self {
+        Self { class, is_zombie_read: false }
+    }
+}
+
+impl fmt::Display for NamedAnomaly {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
 
 impl Symptom {
     /// What a user of the database notices, as a clause.
@@ -94,6 +139,12 @@ impl Symptoms {
     pub fn has(&self, name: &str) -> bool {
         self.counts.keys().any(|symptom| symptom.name() == name)
             || name == ZOMBIE_READ && self.zombie_reads > 0
+    }
+
+    /// What the anomaly of a key of this run is called.
+    #[doc(hidden)]
+    pub fn anomaly_on(&self, key: &str, class: Anomaly) -> NamedAnomaly {
+        NamedAnomaly { class, is_zombie_read: self.zombie_keys.get(key) == Some(&class) }
     }
 
     /// A line for each observed symptom.

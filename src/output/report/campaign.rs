@@ -70,7 +70,7 @@ pub fn campaign_text(
         entry(&mut out, if place == 0 { "near misses" } else { "" }, miss.about());
     }
     for group in &tally.groups {
-        out += &format!("\n{}\n", title(workloads, group));
+        out += &format!("\n{}\n", title(workloads, tally, group));
         entry(&mut out, "first", &format!("seed {} of the campaign", group.seed));
         if let Some(file) = &group.file {
             command_entry(&mut out, "reproduce", &run_command(file));
@@ -105,9 +105,10 @@ fn coverage(tally: &Tally) -> String {
     }
 }
 
-fn title(workloads: &[RunSpec], group: &Group) -> String {
+fn title(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
     let sign = if group.is_failure { "FAILED" } else { "found" };
-    let Group { workload, workload_index, finding, count, .. } = group;
+    let Group { workload, workload_index, count, .. } = group;
+    let finding = tally.names_of(group).join(" or ");
     let title = format!("{sign}: {finding} in {} of {workload}", counted(*count, "run"));
     // Each run of a varied workload has a cluster of its own.
     let base = &workloads[*workload_index];
@@ -138,7 +139,7 @@ pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str
             let headline = tally.workload_headline(workloads, workload_index, missing);
             let failures: Vec<String> = (tally.groups.iter())
                 .filter(|group| group.workload_index == workload_index && group.is_failure)
-                .map(|group| reproduction(workloads, group))
+                .map(|group| reproduction(workloads, tally, group))
                 .collect();
             Document::new(&headline, &workload.caveats(None))
                 .with_body(&failures.join("\n"))
@@ -147,12 +148,12 @@ pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str
     suite("torture", &cases.collect::<Vec<_>>())
 }
 
-fn reproduction(workloads: &[RunSpec], group: &Group) -> String {
+fn reproduction(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
     let again = match &group.file {
         Some(file) => run_command(file),
         None => format!("seed {}", group.seed),
     };
-    format!("{}\nreproduce: {again}\n", title(workloads, group))
+    format!("{}\nreproduce: {again}\n", title(workloads, tally, group))
 }
 
 /// The system of a campaign and what its runs have tested, as entries of its text.
@@ -247,7 +248,7 @@ pub fn campaign_markdown(workloads: &[RunSpec], tally: &Tally, headline: &Headli
         out += &format!(
             "| {} | {sign}{} | {} | {} | {} |\n",
             escape::markdown(&workloads[group.workload_index].name),
-            escape::markdown(&group.finding),
+            escape::markdown(&tally.names_of(group).join(" or ")),
             group.count,
             group.seed,
             again.unwrap_or_default()

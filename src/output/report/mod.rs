@@ -77,7 +77,9 @@ pub use spacetime::Diagram;
 pub use spacetime::{behind, script_picture};
 pub use staleness::staleness;
 pub use text::{RunText, judged, judged_with_timing, title};
-pub use text::{counted, explanation, hierarchy, isolation, not_linearizable_either};
+pub use text::{
+    counted, explanation, hierarchy, isolation, not_linearizable_either, other_violations,
+};
 
 /// The style sheet that all pages share.
 pub const STYLE: &str = concat!(include_str!("style/theme.css"), include_str!("style/base.css"));

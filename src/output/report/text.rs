@@ -21,7 +21,9 @@ use quorate_engine::support::time::{Nanos, show_duration};
 pub use quorate_engine::support::wording::counted;
 use quorate_engine::support::wording::plural;
 use quorate_engine::workloads::name::configuration;
-use quorate_engine::workloads::{Caveats, DurabilityPromise, Expectation, RunSpec, Symptom};
+use quorate_engine::workloads::{
+    Caveats, DurabilityPromise, Expectation, NamedAnomaly, RunSpec, Symptom,
+};
 use quorate_engine::worlds::program::Interface;
 use quorate_engine::worlds::{Failovers, Target, Traffic, WorldKind};
 
@@ -298,12 +300,17 @@ fn counterexamples(out: &mut String, result: &Judged, is_detailed: bool) {
         if violation.explanation.timeline != told {
             let _ = write!(out, "\n{}", explanation(&violation.explanation));
         }
-        let others: Vec<(String, Anomaly)> = result.violations[1..]
+        let others: Vec<(String, NamedAnomaly)> = result.violations[1..]
             .iter()
-            .map(|violation| (violation.key.clone(), violation.anomaly))
+            .map(|violation| {
+                (
+                    violation.key.clone(),
+                    result.symptoms.anomaly_on(&violation.key, violation.anomaly),
+                )
+            })
             .collect();
         if is_detailed {
-            *out += &not_linearizable_either(&others);
+            *out += &other_violations(&others);
         }
     }
 }
@@ -421,6 +428,12 @@ pub fn explanation(explanation: &Explanation) -> String {
 
 /// Lists further keys that are not linearizable, without their counterexamples.
 pub fn not_linearizable_either(others: &[(String, Anomaly)]) -> String {
+    let others: Vec<_> = others.iter().map(|(key, class)| (key.clone(), (*class).into())).collect();
+    other_violations(&others)
+}
+
+/// The same, with zombie reads by their own name.
+pub fn other_violations(others: &[(String, NamedAnomaly)]) -> String {
     const LISTED_MAX: usize = 10;
     if others.is_empty() {
         return String::new();
@@ -431,9 +444,10 @@ pub fn not_linearizable_either(others: &[(String, Anomaly)]) -> String {
         let _ = writeln!(out, "  key {key}: {anomaly}");
     }
     if !rest.is_empty() {
-        let mut counts: BTreeMap<Anomaly, u64> = BTreeMap::new();
+        let mut counts: BTreeMap<NamedAnomaly, u64> = BTreeMap::new();
         for (_, anomaly) in rest {
-            *counts.entry(*anomaly).or_default() += 1;
+            let anomaly = if anomaly.is_zombie_read { NamedAnomaly::ZOMBIE_READ } else { *anomaly };
+            *counts.entry(anomaly).or_default() += 1;
         }
         let counts: Vec<String> =
             counts.iter().map(|(anomaly, count)| format!("{count} {anomaly}")).collect();
@@ -445,8 +459,12 @@ pub fn not_linearizable_either(others: &[(String, Anomaly)]) -> String {
 
 /// The kinds of anomalies, as the end of a sentence on the verdict.
 fn kinds(result: &Judged, is_allowed: bool) -> String {
-    let all: BTreeSet<Anomaly> = result.violations.iter().map(|it| it.anomaly).collect();
-    let names = all.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let all: BTreeSet<NamedAnomaly> = result
+        .violations
+        .iter()
+        .map(|violation| result.symptoms.anomaly_on(&violation.key, violation.anomaly))
+        .collect();
+    let names = NamedAnomaly::names(all.iter().copied()).join(", ");
     match all.len() {
         0 => String::new(),
         _ if is_allowed => {

@@ -253,7 +253,7 @@ fn smallest_script(
             begun.elapsed() < SHRINKING_MAX
         })
     };
-    let shrunk = match attempt(Some(anomaly)) {
+    let shrunk = match attempt(Some(anomaly.into())) {
         // The trial stopped at the first violation; the complete run may report a different anomaly.
         Err(Unshrinkable::Another { .. }) if anomaly != Anomaly::LostWrite => attempt(None),
         shrunk => shrunk,

@@ -36,7 +36,7 @@ impl Counterexample {
             script: None,
             ..base.clone()
         };
-        let lines = shorten(&workload, lines(setting, &steps), anomaly, &mut || true);
+        let lines = shorten(&workload, lines(setting, &steps), anomaly.into(), &mut || true);
         Self { anomaly, workload: scripted(&workload, &lines), moves: moves.len() }
     }
 }

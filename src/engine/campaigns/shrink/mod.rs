@@ -16,12 +16,13 @@ use std::sync::Arc;
 
 use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Proof, RegisterOptions, check};
 
+use super::shorten::is_among;
 use crate::runs::judge::{anomalies_of, most_telling};
-use crate::runs::run::{Run, simulate_recording};
+use crate::runs::run::{Run, simulate, simulate_recording};
 use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
 use crate::support::time::Nanos;
-use crate::workloads::{Expectation, NeedsRegisters, RunSpec};
+use crate::workloads::{Expectation, NamedAnomaly, NeedsRegisters, RunSpec};
 use crate::worlds::scheduler::{Script, ScriptLine};
 use crate::worlds::trace::Recording;
 
@@ -42,8 +43,10 @@ const TOLD_MOST: usize = 200;
 /// A shrunk run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Shrunk {
-    /// The anomaly it shows.
+    /// The class of the anomaly that was preserved.
     pub anomaly: Anomaly,
+    /// What a run of the script calls it. Without the later steps, a stale read may have become a lost write.
+    pub shown: NamedAnomaly,
     /// The cluster with the script.
     pub workload: RunSpec,
     /// The size of the original run.
@@ -78,7 +81,7 @@ pub enum Unshrinkable {
     #[error("interrupted before the run was small enough for a script")]
     Interrupted,
     /// The run shows other anomalies than the requested one; or none, if no script of its steps shows that.
-    #[error("{}", not_shown(*.wanted, .found))]
+    #[error("{}", not_shown(NamedAnomaly::from(*.wanted), .found))]
     Another {
         /// The requested anomaly.
         wanted: Anomaly,
@@ -87,7 +90,8 @@ pub enum Unshrinkable {
     },
 }
 
-fn not_shown(wanted: Anomaly, found: &[Anomaly]) -> String {
+/// The text of [`Unshrinkable::Another`], whose released fields cannot name a zombie read.
+pub fn not_shown(wanted: NamedAnomaly, found: &[Anomaly]) -> String {
     if found.is_empty() {
         return format!(
             "no script shows the {wanted} of this run; its workload and seed reproduce it"
@@ -106,7 +110,7 @@ fn not_shown(wanted: Anomaly, found: &[Anomaly]) -> String {
 pub fn shrink(
     workload: &RunSpec,
     seed: Seed,
-    wanted: Option<Anomaly>,
+    wanted: Option<NamedAnomaly>,
     cancel: Cancel,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Result<Shrunk, Unshrinkable> {
@@ -118,7 +122,7 @@ pub(super) fn shrink_within(
     steps_max: usize,
     workload: &RunSpec,
     seed: Seed,
-    wanted: Option<Anomaly>,
+    wanted: Option<NamedAnomaly>,
     cancel: Cancel,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Result<Shrunk, Unshrinkable> {
@@ -131,7 +135,7 @@ pub(super) fn shrink_within(
         return Ok(runbook::shrink(workload, seed, anomaly, cancel, watch));
     }
     if workload.has_store_events() {
-        return Err(Unshrinkable::Another { wanted: anomaly, found: Vec::new() });
+        return Err(Unshrinkable::Another { wanted: anomaly.class, found: Vec::new() });
     }
     let (smaller, its_seed) = match workload.script {
         Some(_) => (workload.clone(), seed),
@@ -143,7 +147,7 @@ pub(super) fn shrink_within(
     go_on()?;
     // A script that only shows a stale read would hide the loss and its cause.
     if !is_shown {
-        return Err(Unshrinkable::Another { wanted: anomaly, found: Vec::new() });
+        return Err(Unshrinkable::Another { wanted: anomaly.class, found: Vec::new() });
     }
     let mut is_over = false;
     let mut go_on_at = |size: Size| {
@@ -159,6 +163,11 @@ pub(super) fn shrink_within(
         return Err(Unshrinkable::Interrupted);
     }
     let mut workload = tell::told(&smaller, &setting, &moves, anomaly, &mut || go_on_at(size));
+    let shown = shown_by(&workload, anomaly);
+    // The counterexample of a partly shrunk script may be another anomaly, which comes before its zombie read.
+    if wanted.is_some_and(|wanted| wanted.is_zombie_read) {
+        workload.expect = Expectation::ZOMBIE_READ;
+    }
     let origin = format!("shrunk from {} with seed {seed}", smaller.name);
     workload.about = if is_over || cancel.is_requested() {
         format!("A reproduction of a {anomaly}, partly {origin}.")
@@ -166,34 +175,55 @@ pub(super) fn shrink_within(
         format!("A minimal reproduction of a {anomaly}, {origin}.")
     };
     let after = Size::of_script(&workload);
-    Ok(Shrunk { anomaly, workload, before, after })
+    Ok(Shrunk { anomaly: anomaly.class, shown, workload, before, after })
+}
+
+/// What the run of a reproduction calls the anomaly that was preserved.
+fn shown_by(reproduction: &RunSpec, anomaly: NamedAnomaly) -> NamedAnomaly {
+    let run = simulate(reproduction, Seed(0), None, &mut |_| true);
+    let found = run.map(|run| anomalies_of(reproduction, &run, Cancel::NEVER)).unwrap_or_default();
+    if is_among(anomaly, &found) && !found.contains(&anomaly) {
+        return NamedAnomaly { class: Anomaly::LostWrite, ..anomaly };
+    }
+    anomaly
 }
 
 /// The anomaly to preserve, and the size of the original run.
 fn what_to_show(
     workload: &RunSpec,
     seed: Seed,
-    wanted: Option<Anomaly>,
+    wanted: Option<NamedAnomaly>,
     cancel: Cancel,
-) -> Result<(Anomaly, Size), Unshrinkable> {
+) -> Result<(NamedAnomaly, Size), Unshrinkable> {
     let (run, recording) = record(workload, seed, workload.clients.ops, cancel);
-    let mut found: Vec<Anomaly> = anomalies_of(workload, &run, cancel);
-    found.stable_sort_by_key(|anomaly| most_telling(workload.expect, *anomaly));
-    found.dedup();
+    let mut found = anomalies_of(workload, &run, cancel);
+    found.stable_sort_by_key(|anomaly| most_telling(workload.expect, anomaly.class));
+    // A class also stands for its zombie reads, as in the identifier of a finding.
+    let of_class = |class: Anomaly| found.iter().find(|anomaly| anomaly.class == class);
+    let zombie = found.iter().find(|anomaly| anomaly.is_zombie_read);
     let was_called_lost = |wanted: Anomaly| {
         let today =
             crate::workloads::earlier::expectation(Expectation::Anomaly(wanted), &run.history);
-        today == Expectation::Anomaly(Anomaly::StaleRead) && found.contains(&Anomaly::StaleRead)
+        today == Expectation::Anomaly(Anomaly::StaleRead)
     };
     let anomaly = match (wanted, found.first()) {
         (_, None) => return Err(Unshrinkable::NoViolation),
-        (Some(wanted), _) if !found.contains(&wanted) && was_called_lost(wanted) => {
-            Anomaly::StaleRead
+        (None, Some(first)) if workload.expect == Expectation::ZOMBIE_READ => {
+            *zombie.unwrap_or(first)
         }
-        (Some(wanted), _) if !found.contains(&wanted) => {
-            return Err(Unshrinkable::Another { wanted, found });
+        (None, Some(first)) => *first,
+        (Some(wanted), _) => {
+            let chosen = if wanted.is_zombie_read {
+                zombie
+            } else {
+                of_class(wanted.class).or_else(|| {
+                    of_class(Anomaly::StaleRead).filter(|_| was_called_lost(wanted.class))
+                })
+            };
+            let mut classes: Vec<Anomaly> = found.iter().map(|anomaly| anomaly.class).collect();
+            classes.dedup();
+            *chosen.ok_or(Unshrinkable::Another { wanted: wanted.class, found: classes })?
         }
-        (wanted, Some(first)) => wanted.unwrap_or(*first),
     };
     if workload.has_store_events() {
         // No script has these events, so the run has no moves to count.
@@ -214,7 +244,7 @@ fn record(workload: &RunSpec, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Rec
 fn shortest_run(
     workload: &RunSpec,
     seed: Seed,
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     cancel: Cancel,
 ) -> (Run, Recording) {
     let mut ops = OPS_LEAST;
@@ -233,7 +263,7 @@ fn up_to_violation(
     workload: &RunSpec,
     run: &Run,
     recording: &Recording,
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     cancel: Cancel,
 ) -> (Setting, Vec<Move>) {
     let config = Arc::new(workload.config.clone());
@@ -247,13 +277,13 @@ fn up_to_violation(
         let last = history.ops.iter().find(|op| op.ret == counterexample.until)?;
         // A loss shows in all reads up to the next write.
         let is_next_write = |op: &&Op| op.function() != Function::Read && op.call > last.ret;
-        let until = match anomaly {
+        let until = match anomaly.class {
             Anomaly::LostWrite if last.function() == Function::Read => {
                 history.ops.iter().find(is_next_write).map_or(i64::MAX, |write| write.call_time - 1)
             }
             _ => last.ret_time,
         };
-        (counterexample.anomaly == anomaly).then_some(until as Nanos)
+        (counterexample.anomaly == anomaly.class).then_some(until as Nanos)
     });
     let until = completed.min().unwrap_or(Nanos::MAX);
     let shown = setting.shown_by(&setting.moves(recording, until), anomaly);
@@ -265,7 +295,7 @@ fn up_to_violation(
 fn reduce(
     setting: &Setting,
     moves: Vec<Move>,
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Vec<Move> {
     let mut test = |moves: &[Move]| setting.shown_by(moves, anomaly);

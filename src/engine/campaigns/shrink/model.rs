@@ -1,11 +1,11 @@
 //! Explains an anomaly of a real system by a script in which the model of its protocol shows the same one.
 
-use quorate_checker::{Anomaly, Cancel};
+use quorate_checker::Cancel;
 
 use super::{Shrunk, shrink};
 use crate::campaigns::guided::{Check, GuidedSearch};
 use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
+use crate::workloads::{NamedAnomaly, RunSpec};
 
 /// The search gives up after this many steps of nodes: a few seconds.
 const STEPS_MOST: u64 = 3_000_000;
@@ -14,7 +14,7 @@ const ATTEMPTS: usize = 5;
 
 /// The smallest script found in which a [model](RunSpec::model) shows an anomaly, under the kinds of faults that it
 /// has. `None` if the search found none, which does not prove that there is none.
-pub fn shrink_in_model(model: &RunSpec, anomaly: Anomaly, cancel: Cancel) -> Option<Shrunk> {
+pub fn shrink_in_model(model: &RunSpec, anomaly: NamedAnomaly, cancel: Cancel) -> Option<Shrunk> {
     let mut search = GuidedSearch::new(model, model.nemesis.clone(), Check::Streaming, Seed(1));
     let failures = std::iter::from_fn(|| search.next_failure(STEPS_MOST, cancel));
     let scripts = failures.filter_map(|mut failure| {

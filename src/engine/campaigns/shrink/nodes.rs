@@ -1,13 +1,13 @@
 //! Reproduces an anomaly on fewer nodes.
 
-use quorate_checker::{Anomaly, Cancel};
+use quorate_checker::Cancel;
 
 use crate::model::promise::promise;
 use crate::model::protocol::Configuration;
 use crate::runs::judge::anomalies_of;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
+use crate::workloads::{NamedAnomaly, RunSpec};
 
 /// Seeds tried for each smaller cluster, whose runs differ from the original one from the first message on.
 const SEEDS: u64 = 20;
@@ -19,7 +19,7 @@ const OPS_MOST: u64 = 2_000;
 pub(super) fn on_fewest_nodes(
     workload: &RunSpec,
     seed: Seed,
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     cancel: Cancel,
 ) -> (RunSpec, Seed) {
     let mut sizes = vec![vec![workload.config.clone()]];

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate_checker::{Anomaly, Budget, Cancel, History, Proof, RegisterOptions, Value, check};
+use quorate_checker::{Budget, Cancel, History, Proof, RegisterOptions, Value, check};
 
 use super::moves::{Id, Move, Named, NamedStep};
 use crate::campaigns::shorten::is_among;
@@ -12,7 +12,7 @@ use crate::model::protocol::{Configuration, Key};
 use crate::runs::judge::anomalies_of_steps;
 use crate::runs::record::Recorder;
 use crate::support::time::Nanos;
-use crate::workloads::RunSpec;
+use crate::workloads::{NamedAnomaly, RunSpec};
 use crate::worlds::scheduler::{Fate, Scheduler, Step};
 use crate::worlds::trace::Recording;
 
@@ -82,7 +82,7 @@ impl Setting {
     }
 
     /// The moves that were possible, if they still show the anomaly.
-    pub(super) fn shown_by(&self, moves: &[Move], anomaly: Anomaly) -> Option<Vec<Move>> {
+    pub(super) fn shown_by(&self, moves: &[Move], anomaly: NamedAnomaly) -> Option<Vec<Move>> {
         let moves = moves.iter().take_while(|_| !self.cancel.is_requested());
         let Replayed { moves, history, scheduler, .. } = self.replay(moves);
         if self.cancel.is_requested() {

@@ -1,18 +1,18 @@
 //! Shrinks a runbook to the steps that its anomaly needs.
 
-use quorate_checker::{Anomaly, Cancel};
+use quorate_checker::Cancel;
 
-use super::{Shrunk, Size};
+use super::{Shrunk, Size, shown_by};
 use crate::campaigns::shorten::is_among;
 use crate::runs::judge::anomalies_of;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
+use crate::workloads::{NamedAnomaly, RunSpec};
 
 pub(super) fn shrink(
     workload: &RunSpec,
     seed: Seed,
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     cancel: Cancel,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Shrunk {
@@ -42,5 +42,12 @@ pub(super) fn shrink(
     smallest.about = format!("A reproduction of a {anomaly}, shrunk from {}.", workload.name);
     // The name is that of its file, which must not replace the original.
     smallest.name += "-shrunk";
-    Shrunk { anomaly, before: size(workload), after: size(&smallest), workload: smallest }
+    let shown = shown_by(&smallest, anomaly);
+    Shrunk {
+        anomaly: anomaly.class,
+        shown,
+        before: size(workload),
+        after: size(&smallest),
+        workload: smallest,
+    }
 }

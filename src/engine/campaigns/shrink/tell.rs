@@ -1,13 +1,11 @@
 //! Writes shrunk moves as a readable, replayable workload.
 
-use quorate_checker::Anomaly;
-
 use super::moves::{Move, NamedStep};
 use super::replay::Setting;
 use crate::campaigns::shorten::{scripted, shorten, shows};
 use crate::model::client::Action;
 use crate::support::time::Nanos;
-use crate::workloads::{Expectation, RunSpec};
+use crate::workloads::{Expectation, NamedAnomaly, RunSpec};
 use crate::worlds::scheduler::{ScriptLine, ScriptRecorder};
 
 /// The default duration of a script step.
@@ -18,12 +16,12 @@ pub(super) fn told(
     workload: &RunSpec,
     setting: &Setting,
     moves: &[Move],
-    anomaly: Anomaly,
+    anomaly: NamedAnomaly,
     go_on: &mut dyn FnMut() -> bool,
 ) -> RunSpec {
     let base = RunSpec {
         name: format!("{}-shrunk", workload.name),
-        expect: Expectation::Anomaly(anomaly),
+        expect: Expectation::Anomaly(anomaly.class),
         script: None,
         ..workload.clone()
     };
@@ -50,7 +48,11 @@ fn with_few_clients(setting: &Setting, moves: &[Move]) -> Setting {
 }
 
 /// A script in which each step takes the default time, if it still shows the anomaly.
-fn without_times(setting: &Setting, moves: &[Move], anomaly: Anomaly) -> Option<Vec<ScriptLine>> {
+fn without_times(
+    setting: &Setting,
+    moves: &[Move],
+    anomaly: NamedAnomaly,
+) -> Option<Vec<ScriptLine>> {
     let timeless = Setting { timeout: Nanos::MAX, ..setting.clone() };
     let mut even = timeless.shown_by(&spread(moves), anomaly)?;
     // Closes the gaps left by moves that are no longer possible.

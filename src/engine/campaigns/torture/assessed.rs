@@ -11,7 +11,7 @@ use super::trial::is_zero;
 use super::{Row, UNAVAILABLE};
 use crate::runs::judge::{Grounds, Judgement, Summary};
 use crate::support::rng::Seed;
-use crate::workloads::{Caveats, RunSpec};
+use crate::workloads::{Caveats, RunSpec, ZOMBIE_READ};
 
 /// A line of the store. The words of its [`Row`] are for people and other programs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -86,6 +86,12 @@ impl AssessedRow {
         found.extend(
             (summary.is_stuck || grounds.has_too_much_downtime).then(|| UNAVAILABLE.to_owned()),
         );
+        // The name comes last, since the class before it identifies the finding in an archive.
+        if let Some(first) = grounds.findings.first()
+            && summary.symptoms.anomaly_on(&first.key, first.anomaly).is_zombie_read
+        {
+            found.push(ZOMBIE_READ.to_owned());
+        }
         let is_kept = summary.verdict == Verdict::Valid && summary.judgement != Judgement::Broken;
         let row = Row {
             trial: 0,

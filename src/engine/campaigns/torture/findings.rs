@@ -14,7 +14,7 @@ use crate::campaigns::guided::NearMiss;
 use crate::runs::judge::Judgement;
 use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
-use crate::workloads::RunSpec;
+use crate::workloads::{RunSpec, ZOMBIE_READ};
 
 /// After this many consecutive trials without new coverage, further seeds are unlikely to find anything.
 pub const PLATEAU: u64 = 400;
@@ -67,7 +67,8 @@ pub struct Inconclusive {
 
 impl Inconclusive {
     /// Whether they may hide a violation, rather than having tested too little.
-    pub(crate) fn is_undecided(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_undecided(&self) -> bool {
         matches!(self.assessment.conclusion(), Conclusion::Undecided(_))
     }
 
@@ -127,6 +128,9 @@ pub struct Tally {
     pub(crate) reach: Vec<Reach>,
     #[serde(skip)]
     coverage: Coverage,
+    /// How many trials of a group had a zombie read, by workload index and finding.
+    #[serde(skip)]
+    zombie_reads: BTreeMap<(usize, String), u64>,
 }
 
 impl Tally {
@@ -211,7 +215,20 @@ impl Tally {
         }
     }
 
+    /// What text calls the findings of a group. Its `finding` has only the class of a zombie read.
+    #[doc(hidden)]
+    pub fn names_of<'g>(&self, group: &'g Group) -> Vec<&'g str> {
+        match self.zombie_reads.get(&(group.workload_index, group.finding.clone())) {
+            None => vec![&group.finding],
+            Some(count) if *count == group.count => vec![ZOMBIE_READ],
+            Some(_) => vec![&group.finding, ZOMBIE_READ],
+        }
+    }
+
     fn add_finding(&mut self, row: &Row, workload: &RunSpec, finding: &str) {
+        if row.is_zombie_read() {
+            *self.zombie_reads.entry((row.workload, finding.to_owned())).or_default() += 1;
+        }
         let is_broken_promise = row.judgement.as_deref() == Some(Judgement::Broken.name());
         let is_alike =
             |group: &&mut Group| group.workload_index == row.workload && group.finding == finding;

@@ -44,7 +44,7 @@ impl Tally {
             (0..workloads.len()).map(|place| self.result_of(workloads, place, missing)).collect();
         let failures: Vec<&Group> = self.groups.iter().filter(|group| group.is_failure).collect();
         if !failures.is_empty() {
-            return violated(&failures, self.trials, workloads);
+            return violated(self, &failures, self.trials, workloads);
         }
         let worst = of_each.into_iter().filter(|one| one.exit_code() != 0);
         // An inconclusive workload may hide something worse than one that did not show its expected anomaly.
@@ -73,7 +73,7 @@ impl Tally {
             .filter(|group| group.workload_index == place && group.is_failure)
             .collect();
         if !failures.is_empty() {
-            return violated(&failures, runs, &workloads[place..=place]);
+            return violated(self, &failures, runs, &workloads[place..=place]);
         }
         if let Some(missing) = missing {
             return Headline::inconclusive(missing);
@@ -93,7 +93,7 @@ impl Tally {
         }
         let pass = match self.assessment(place).conclusion() {
             Conclusion::Pass(pass) => pass,
-            Conclusion::Violation => return violated(&failures, runs),
+            Conclusion::Violation => return violated(self, &failures, runs),
             Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
                 return self.why_inconclusive(place);
             }
@@ -157,11 +157,11 @@ fn as_expected(pass: Pass, runs: u64) -> Headline {
     Headline::passed(pass, format!("As expected in {}", shown(runs)))
 }
 
-fn violated(failures: &[&Group], runs: u64, workloads: &[RunSpec]) -> Headline {
+fn violated(tally: &Tally, failures: &[&Group], runs: u64, workloads: &[RunSpec]) -> Headline {
     let mut names: Vec<&str> = Vec::new();
-    for group in failures {
-        if !names.contains(&group.finding.as_str()) {
-            names.push(&group.finding);
+    for name in failures.iter().flat_map(|group| tally.names_of(group)) {
+        if !names.contains(&name) {
+            names.push(name);
         }
     }
     let is_bug = failures.iter().any(|group| group.is_broken_promise);

@@ -14,7 +14,7 @@ use crate::runs::judge::{CORRUPTION, Judgement, OUT_OF_BUDGET, Summary, summariz
 use crate::runs::record::Recorder;
 use crate::runs::run::{FaultWindow, Run, SimulatedRun, simulate_with};
 use crate::support::rng::Seed;
-use crate::workloads::{Expectation, RunSpec};
+use crate::workloads::{Expectation, RunSpec, ZOMBIE_READ};
 use crate::worlds::sim::{Detail, number};
 
 /// Messages allowed per operation; nearly all runs need about a tenth of that.
@@ -79,6 +79,13 @@ impl Row {
         self.found.first().map(String::as_str)
     }
 
+    /// Whether the most important finding is a zombie read. `found` then has that name after its class.
+    pub(super) fn is_zombie_read(&self) -> bool {
+        let classes = [Anomaly::StaleRead, Anomaly::LostWrite].map(Anomaly::name);
+        self.finding().is_some_and(|finding| classes.contains(&finding))
+            && self.found.iter().any(|found| found == ZOMBIE_READ)
+    }
+
     /// The findings for which a run of this workload failed, without the anomalies that its guarantee allows.
     pub(in crate::campaigns) fn failures(&self, workload: &RunSpec) -> Vec<&str> {
         if !self.is_failure() {
@@ -86,7 +93,12 @@ impl Row {
         }
         // Each variant has its own guarantee, so its row only has the findings that this forbids.
         if !workload.varied.is_empty() && !self.found.is_empty() {
-            return self.found.iter().map(String::as_str).collect();
+            return self
+                .found
+                .iter()
+                .map(String::as_str)
+                .filter(|found| *found != ZOMBIE_READ)
+                .collect();
         }
         let (condition, is_broken) = (
             workload.promise().condition,

@@ -17,11 +17,12 @@ use quorate_checker::{
 use super::Violation;
 use super::last_reads::{ByNode, Writes, during, is_ok_read};
 use super::separate::are_separate;
+use super::symptoms::has_zombie_read;
 use crate::model::protocol::{Key, NodeId, NodeSet, Object};
 use crate::runs::run::{ObjectOp, Run};
 use crate::runs::timing::Remains;
 use crate::support::time::{Nanos, show_duration};
-use crate::workloads::{Expectation, RunSpec, ZOMBIE_READ};
+use crate::workloads::{Expectation, NamedAnomaly, RunSpec};
 use crate::worlds::scheduler::Scheduler;
 
 /// Why the convergence of a real store is undecided.
@@ -353,13 +354,18 @@ let is_emptied = reads.values().copied().all(is_nil) && !key.ops.iter().filter_m
     }
 
     /// Calls a violation a lost write exactly if there is evidence for that.
-    pub(super) fn named(&self, object: Object, mut violation: Violation) -> Violation {
+    pub(super) fn named(
+        &self,
+        object: Object,
+        mut violation: Violation,
+        is_zombie_read: bool,
+    ) -> Violation {
         let Violation { key, anomaly, explanation } = &mut violation;
         let is_growing = matches!(object, Object::Counter | Object::Set);
         match (*anomaly, self.losses.get(key)) {
             (Anomaly::StaleRead, Some(loss)) => {
                 *anomaly = Anomaly::LostWrite;
-                if !explanation.title.starts_with(ZOMBIE_READ) {
+                if !is_zombie_read {
                     explanation.title = lost_title(key);
                 }
                 explanation.story.push(loss.story.clone());
@@ -423,17 +429,25 @@ pub(super) fn anomalies(
     history: &History,
     cancel: Cancel,
     ending: impl FnOnce() -> Ending,
-) -> Vec<Anomaly> {
-    let report = check(history, &RegisterOptions::default(), Budget { cancel, ..Budget::GENEROUS });
+) -> Vec<NamedAnomaly> {
+    let rules = RegisterOptions::default();
+    let report = check(history, &rules, Budget { cancel, ..Budget::GENEROUS });
     let ending = LazyCell::new(ending);
     let found = report.keys.iter().zip(&history.keys).filter_map(|(result, key)| {
         let Proof::Counterexample(counterexample) = &result.proof else { return None };
-        Some(match counterexample.anomaly {
+        let class = match counterexample.anomaly {
             Anomaly::StaleRead if ending.lost_on(&name_of(key)) > 0 => Anomaly::LostWrite,
             anomaly => anomaly,
-        })
+        };
+        let is_zombie_read = counterexample.is_zombie_read(key, &history.values, &rules);
+        Some(NamedAnomaly { class, is_zombie_read })
     });
-    found.collect()
+    let mut found: Vec<NamedAnomaly> = found.collect();
+    // A counterexample is only the first anomaly of its register, but a run also reports the zombie reads after it.
+    if !found.iter().any(|anomaly| anomaly.is_zombie_read) && has_zombie_read(history) {
+        found.push(NamedAnomaly::ZOMBIE_READ);
+    }
+    found
 }
 
 const NOT_QUIET: &str = "the run did not end with a quiet period";

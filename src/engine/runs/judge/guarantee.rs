@@ -5,6 +5,7 @@ use quorate_checker::{Anomaly, Consistency, Explanation, Verdict};
 use super::Hierarchy;
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
+use crate::support::wording::plural;
 use crate::workloads::{Expectation, RunSpec, Symptom, Symptoms};
 
 /// The result for the guarantee.
@@ -152,9 +153,13 @@ pub(super) fn named(anomaly: Anomaly, all: &[Anomaly]) -> String {
 
 /// The same, but reads that have missed a delete go by their own name.
 pub(super) fn named_with(anomaly: Anomaly, all: &[Anomaly], symptoms: &Symptoms) -> String {
+    let zombies = |count: u64| plural(count, "zombie read", "zombie reads");
+    let keys = all.iter().filter(|other| **other == anomaly).count();
+    let zombie_keys = symptoms.zombie_keys.values().filter(|class| **class == anomaly).count();
     match (anomaly, symptoms.zombie_reads) {
-        (Anomaly::StaleRead | Anomaly::LostWrite, 1..) => {
-            format!("{}, and deleted data came back", named(anomaly, all))
+        _ if zombie_keys >= keys.max(1) => zombies(keys as u64).to_owned(),
+        (Anomaly::StaleRead | Anomaly::LostWrite, count @ 1..) => {
+            format!("{} and {}", named(anomaly, all), zombies(count))
         }
         _ => named(anomaly, all),
     }

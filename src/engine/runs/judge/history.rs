@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 
 use quorate_checker::{
-    Assessment, Conclusion, Consistency, Decision, Gap, Isolation, KeyResult, LoadedHistory,
-    Object, Property, Tolerance, Verdict,
+    Assessment, Conclusion, Consistency, Decision, Finding, Gap, Isolation, KeyResult,
+    LoadedHistory, Object, Property, Tolerance, Verdict,
 };
 
 use super::Headline;
 use crate::support::wording::capitalised;
+use crate::workloads::NamedAnomaly;
 
 /// Maximum number of anomalies named.
 const NAMED_MOST: usize = 3;
@@ -53,15 +54,27 @@ impl CheckedProperty {
 
     /// The conclusion of an assessment in words. `over` says what ended the check early.
     pub fn headline(&self, assessment: &Assessment, over: Option<&str>) -> Headline {
+        let anomalies: Vec<_> =
+            assessment.anomalies().iter().copied().map(NamedAnomaly::from).collect();
+        self.headline_naming(&anomalies, assessment, over)
+    }
+
+    /// The same, for a caller who has the history, and so can tell zombie reads from other anomalies.
+    #[doc(hidden)]
+    pub fn headline_naming(
+        &self,
+        anomalies: &[NamedAnomaly],
+        assessment: &Assessment,
+        over: Option<&str>,
+    ) -> Headline {
         let (keys, undecided) = (assessment.key_count(), assessment.undecided_count());
         let of_keys = |count: usize| (keys > 1).then(|| format!("{count} of {keys} keys"));
         match assessment.conclusion() {
             Conclusion::Pass(pass) => Headline::passed(pass, &self.holds),
             Conclusion::Violation => {
-                let names =
-                    assessment.anomalies().iter().take(NAMED_MOST).map(|anomaly| anomaly.name());
-                let names =
-                    Some(names.collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty());
+                let mut names = NamedAnomaly::names(anomalies.iter().copied());
+                names.truncate(NAMED_MOST);
+                let names = Some(names.join(", ")).filter(|names| !names.is_empty());
                 let details: Vec<String> =
                     names.into_iter().chain(of_keys(assessment.violated_count())).collect();
                 let mut text = self.violated.clone();
@@ -97,6 +110,20 @@ impl CheckedProperty {
             _ => Self::named("linearizable"),
         }
     }
+}
+
+/// The anomaly of each invalid key. `results` has all keys of the history, in their order.
+pub fn named_anomalies(recorded: &LoadedHistory, results: &[KeyResult]) -> Vec<NamedAnomaly> {
+    let mut all = Vec::new();
+    for (number, result) in results.iter().enumerate() {
+        if let Finding::Invalid { anomaly: class, .. } = result.finding {
+            all.push(NamedAnomaly {
+                class,
+                is_zombie_read: recorded.is_zombie_read(number, result),
+            });
+        }
+    }
+    all
 }
 
 /// Why an assessment is neither a pass nor a violation, as a clause. `over` says what ended the check early.

@@ -43,7 +43,7 @@ use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
 use crate::runs::run::{FinalReads, Recovery, Run};
 use crate::support::sort::StableSort as _;
-use crate::workloads::{Expectation, RunSpec, Symptoms};
+use crate::workloads::{Expectation, NamedAnomaly, RunSpec, Symptoms};
 use crate::worlds::scheduler::Scheduler;
 use beyond_values::BeyondValues;
 use corruption::Corruption;
@@ -68,7 +68,7 @@ pub use guarantee::{OUT_OF_BUDGET, in_words};
 pub(crate) use headline::NO_FAULTS;
 pub use headline::{Headline, Mark};
 pub use hierarchy::{Hierarchy, Row};
-pub use history::{CheckedProperty, HistoryResult, untested};
+pub use history::{CheckedProperty, HistoryResult, named_anomalies, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes};
 pub use summary::Summary;
@@ -212,7 +212,7 @@ fn judge_in(
         mut evidence,
         gaps,
         expect,
-        symptoms,
+        mut symptoms,
         in_data_centres,
         final_values,
         final_reads,
@@ -234,8 +234,16 @@ fn judge_in(
         final_values: &final_values,
         models: &checked,
     };
-    let Totals { mut verdict, mut violations, mut hierarchy, staleness, engines, certificate } =
-        keys.add_up(examined, budget);
+    let Totals {
+        mut verdict,
+        mut violations,
+        zombie_keys,
+        mut hierarchy,
+        staleness,
+        engines,
+        certificate,
+    } = keys.add_up(examined, budget);
+    symptoms.zombie_keys = zombie_keys;
     violations.stable_sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
     beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
@@ -398,7 +406,7 @@ impl Prechecked {
 }
 
 /// The anomalies of the registers of a simulated run, named as in its verdict.
-pub(crate) fn anomalies_of(workload: &RunSpec, run: &Run, cancel: Cancel) -> Vec<Anomaly> {
+pub(crate) fn anomalies_of(workload: &RunSpec, run: &Run, cancel: Cancel) -> Vec<NamedAnomaly> {
     let ending = Ending::of(workload, run, &[]);
     let mut history = run.history.clone();
     ending.unmark_unproven(&mut history);
@@ -410,7 +418,7 @@ pub(crate) fn anomalies_of_steps(
     workload: &RunSpec,
     (history, scheduler): (&History, Scheduler),
     cancel: Cancel,
-) -> Vec<Anomaly> {
+) -> Vec<NamedAnomaly> {
     ending::anomalies(history, cancel, || Ending::of_script(workload, scheduler, history))
 }
 

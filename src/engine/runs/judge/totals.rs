@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::{Budget, Certificate, Consistency, Finding, LoadedHistory, Verdict};
+use quorate_checker::{Anomaly, Budget, Certificate, Consistency, Finding, LoadedHistory, Verdict};
 
 use super::ending::Ending;
 use super::final_values::FinalValues;
@@ -24,6 +24,8 @@ pub(super) struct Keys<'k> {
 pub(super) struct Totals {
     pub(super) verdict: Verdict,
     pub(super) violations: Vec<Violation>,
+    /// The keys whose violation is a zombie read.
+    pub(super) zombie_keys: BTreeMap<String, Anomaly>,
     pub(super) hierarchy: Hierarchy,
     pub(super) staleness: OverallStaleness,
     pub(super) engines: BTreeMap<&'static str, u64>,
@@ -36,6 +38,7 @@ impl Keys<'_> {
         let mut totals = Totals {
             verdict: Verdict::Valid,
             violations: Vec::new(),
+            zombie_keys: BTreeMap::new(),
             hierarchy: Hierarchy::default(),
             staleness: OverallStaleness::default(),
             engines: BTreeMap::new(),
@@ -60,10 +63,14 @@ impl Keys<'_> {
             if depth == Depth::Report {
                 totals.certificate.keys.push(result.certificate());
             }
+            let is_zombie_read = recorded.is_zombie_read(number, &result);
             if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
-                totals
-                    .violations
-                    .push(ending.named(object, Violation { key, anomaly, explanation }));
+                let violation =
+                    ending.named(object, Violation { key, anomaly, explanation }, is_zombie_read);
+                if is_zombie_read {
+                    totals.zombie_keys.insert(violation.key.clone(), violation.anomaly);
+                }
+                totals.violations.push(violation);
             }
         }
         totals

@@ -226,6 +226,12 @@ struct Visibility {
 }
 
 impl VerdictFile {
+    /// Whether clients read deleted data.
+    #[doc(hidden)]
+    pub fn has_zombie_reads(&self) -> bool {
+        self.symptoms.get(crate::workloads::ZOMBIE_READ).is_some()
+    }
+
     /// The result of a run that the failure of a node has ended. Its history is not checked.
     pub(crate) fn of_node_failure(
         workload: &RunSpec,

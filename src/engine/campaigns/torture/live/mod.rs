@@ -93,7 +93,10 @@ impl Finished {
                 failures.iter().map(|finding| evidence_of(&self.evidence, &self.row, finding));
             self.evidence = parts.collect::<Vec<_>>().join(SEPARATOR);
         }
+        let is_zombie_read =
+            self.row.is_zombie_read() && failures.first().copied() == self.row.finding();
         self.row.row.found = failures.into_iter().map(str::to_owned).collect();
+        self.row.row.found.extend(is_zombie_read.then(|| crate::workloads::ZOMBIE_READ.to_owned()));
         self
     }
 }

@@ -5,13 +5,23 @@ mod register;
 #[cfg(test)]
 mod tests;
 
-use quorate_checker::{NO_TIME, Outcome, Value, ValueId};
+use quorate_checker::{Function, History, NO_TIME, Outcome, Value, ValueId};
 
 use crate::runs::run::Run;
 use crate::support::statistics::select_quantile;
 use crate::workloads::{Symptom, Symptoms};
 use nodes::Nodes;
 use register::Register;
+
+/// Whether some read returned deleted data.
+pub(super) fn has_zombie_read(history: &History) -> bool {
+    let Some(nothing) = history.values.find(&Value::Nil) else { return false };
+    // Shrinking asks this for thousands of histories, most of which have no deletes.
+    history.keys.iter().any(|key| {
+        key.ops.iter().any(|op| op.function() == Function::Write && op.a == nothing)
+            && Register::new(&key.ops, nothing).zombie_reads() > 0
+    })
+}
 
 /// Counts the symptoms in a run.
 pub fn symptoms(run: &Run) -> Symptoms {

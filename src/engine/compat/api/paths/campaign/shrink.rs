@@ -23,7 +23,7 @@ pub struct Shrunk {
 }
 
 impl Shrunk {
-    fn of(inner::Shrunk { anomaly, workload, before, after }: inner::Shrunk) -> Self {
+    fn of(inner::Shrunk { anomaly, workload, before, after, .. }: inner::Shrunk) -> Self {
         Self { anomaly, workload: Workload::of(workload), before, after }
     }
 }
@@ -41,13 +41,13 @@ pub fn shrink(
     cancel: Cancel,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Result<Shrunk, Unshrinkable> {
-    inner::shrink(&workload.to_spec(), seed, wanted, cancel, watch).map(Shrunk::of)
+    inner::shrink(&workload.to_spec(), seed, wanted.map(Into::into), cancel, watch).map(Shrunk::of)
 }
 
 /// The smallest script found in which a [model](Workload::model) shows an anomaly, under the kinds of faults that it
 /// has. `None` if the search found none, which does not prove that there is none.
 pub fn shrink_in_model(model: &Workload, anomaly: Anomaly, cancel: Cancel) -> Option<Shrunk> {
-    inner::shrink_in_model(&model.to_spec(), anomaly, cancel).map(Shrunk::of)
+    inner::shrink_in_model(&model.to_spec(), anomaly.into(), cancel).map(Shrunk::of)
 }
 
 /// The smallest workload found that leaves some client unavailable with the same seed: fewer operations, clients,
