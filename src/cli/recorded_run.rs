@@ -9,7 +9,7 @@ use quorate_engine::runs::judge::Headline;
 use quorate_engine::runs::record::gaps_beside;
 use quorate_engine::runs::source::run_of;
 use quorate_engine::runs::store::FAILURE;
-use quorate_engine::workloads::{Caveats, Expectation};
+use quorate_engine::workloads::Caveats;
 use quorate_output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
 
 const HISTORY: &str = "history.jsonl";
@@ -36,7 +36,7 @@ impl RecordedRun {
         let mut is_in_history = false;
         if let Ok(result) = VerdictFile::read(&history.with_file_name("verdict.json")) {
             (run.has_failed, is_in_history) =
-                (has_failed(&result), result.verdict == Some(Verdict::Invalid));
+                (result.has_failed(), result.verdict == Some(Verdict::Invalid));
             (run.headline, run.caveats) = (Some(result.headline), result.caveats);
         }
         // A campaign can fail a run whose own headline is only about an expected anomaly.
@@ -70,13 +70,4 @@ impl RecordedRun {
         entry(&mut out, "the run", &fit(&headline.to_string()));
         out + &Document::new(headline, &self.caveats).details()
     }
-}
-
-fn has_failed(result: &VerdictFile) -> bool {
-    let is_expected =
-        |expect: Expectation| result.expected.as_ref().is_none_or(|name| name == expect.name());
-    result.headline.exit_code() == 1
-        && [Expectation::Linearizable, Expectation::Promise, Expectation::DURABLE]
-            .into_iter()
-            .any(is_expected)
 }

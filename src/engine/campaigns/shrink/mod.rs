@@ -17,7 +17,7 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Proof, RegisterOptions, check};
 
 use super::shorten::is_among;
-use crate::runs::judge::{anomalies_of, most_telling};
+use crate::runs::judge::{anomalies_of, most_telling, summarize_with_grounds};
 use crate::runs::run::{Run, simulate, simulate_recording};
 use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
@@ -163,9 +163,9 @@ pub(super) fn shrink_within(
         return Err(Unshrinkable::Interrupted);
     }
     let mut workload = tell::told(&smaller, &setting, &moves, anomaly, &mut || go_on_at(size));
-    let shown = shown_by(&workload, anomaly);
+    let shown = shown_by(&workload, anomaly, cancel);
     // The counterexample of a partly shrunk script may be another anomaly, which comes before its zombie read.
-    if wanted.is_some_and(|wanted| wanted.is_zombie_read) {
+    if anomaly.is_zombie_read && !shows_expected(&workload) {
         workload.expect = Expectation::ZOMBIE_READ;
     }
     let origin = format!("shrunk from {} with seed {seed}", smaller.name);
@@ -178,10 +178,17 @@ pub(super) fn shrink_within(
     Ok(Shrunk { anomaly: anomaly.class, shown, workload, before, after })
 }
 
+fn shows_expected(script: &RunSpec) -> bool {
+    simulate(script, Seed(0), None, &mut |_| true).is_ok_and(|run| {
+        let (summary, ..) = summarize_with_grounds(script, run, Budget::GENEROUS);
+        script.expect.is_shown(&summary.anomalies, &summary.symptoms)
+    })
+}
+
 /// What the run of a reproduction calls the anomaly that was preserved.
-fn shown_by(reproduction: &RunSpec, anomaly: NamedAnomaly) -> NamedAnomaly {
-    let run = simulate(reproduction, Seed(0), None, &mut |_| true);
-    let found = run.map(|run| anomalies_of(reproduction, &run, Cancel::NEVER)).unwrap_or_default();
+fn shown_by(reproduction: &RunSpec, anomaly: NamedAnomaly, cancel: Cancel) -> NamedAnomaly {
+    let run = simulate(reproduction, Seed(0), None, &mut |_| !cancel.is_requested());
+    let found = run.map(|run| anomalies_of(reproduction, &run, cancel)).unwrap_or_default();
     if is_among(anomaly, &found) && !found.contains(&anomaly) {
         return NamedAnomaly { class: Anomaly::LostWrite, ..anomaly };
     }

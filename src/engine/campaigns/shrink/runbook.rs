@@ -42,7 +42,7 @@ pub(super) fn shrink(
     smallest.about = format!("A reproduction of a {anomaly}, shrunk from {}.", workload.name);
     // The name is that of its file, which must not replace the original.
     smallest.name += "-shrunk";
-    let shown = shown_by(&smallest, anomaly);
+    let shown = shown_by(&smallest, anomaly, cancel);
     Shrunk {
         anomaly: anomaly.class,
         shown,

@@ -93,7 +93,9 @@ impl Tally {
         }
         let pass = match self.assessment(place).conclusion() {
             Conclusion::Pass(pass) => pass,
-            Conclusion::Violation => return violated(self, &failures, runs),
+            Conclusion::Violation => {
+                return violated(self, &failures, runs, &workloads[place..=place]);
+            }
             Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
                 return self.why_inconclusive(place);
             }

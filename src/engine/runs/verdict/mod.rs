@@ -31,7 +31,7 @@ use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
 use crate::support::statistics::quantile;
 use crate::support::time::Nanos;
-use crate::workloads::{Caveats, RunSpec};
+use crate::workloads::{Caveats, Expectation, RunSpec};
 use crate::worlds::{Failovers, Target, Traffic};
 
 /// The version of `verdict.json`.
@@ -226,6 +226,17 @@ struct Visibility {
 }
 
 impl VerdictFile {
+    /// Whether the cluster has failed. A run that did not show its expected anomaly has not.
+    #[doc(hidden)]
+    pub fn has_failed(&self) -> bool {
+        let is_expected =
+            |expect: Expectation| self.expected.as_ref().is_none_or(|name| name == expect.name());
+        self.headline.exit_code() == 1
+            && [Expectation::Linearizable, Expectation::Promise, Expectation::DURABLE]
+                .into_iter()
+                .any(is_expected)
+    }
+
     /// Whether clients read deleted data.
     #[doc(hidden)]
     pub fn has_zombie_reads(&self) -> bool {

@@ -325,7 +325,7 @@ impl DatabaseSettings<'_> {
                 let there = if region.is_empty() { String::new() } else { format!(" in {region}") };
                 return Err(format!(
                     "{count} replicas{there} need as many nodes, but there are {nodes}{}",
-                    crate::cluster::Replication::MORE_NODES
+                    Replication::MORE_NODES
                 ));
             }
         }

@@ -356,7 +356,11 @@ impl Renderer<'_> {
                 ));
             }
         }
-        release.patches.iter().try_fold(objects, |objects, changes| self.patched(&objects, changes))
+        release
+            .patches
+            .iter()
+            .try_fold(objects, |objects, changes| self.patched(&objects, changes))
+            .map_err(Unrendered::Other)
     }
 
     /// The file for a source such as `app/charts/db/templates/set.yaml`, and the values that it sees.
