@@ -233,6 +233,74 @@ fn a_run_is_described_by_a_value() {
     }
 }
 
+/// Whether code searches a text for several words, or searches a headline or a reason for anything.
+fn reads_a_sentence(code: &str) -> bool {
+    const SEARCHES: [&str; 7] = [
+        "contains",
+        "starts_with",
+        "ends_with",
+        "strip_prefix",
+        "strip_suffix",
+        "split_once",
+        "split",
+    ];
+    const SENTENCES: [&str; 6] =
+        ["headline.text", ".because", ".what", ".why", "explanation.title", "weakness.text"];
+    // The formatter breaks a chain of calls into lines.
+    let code: String = code.lines().map(str::trim).collect();
+    for search in SEARCHES {
+        for (at, call) in code.match_indices(&format!(".{search}(")) {
+            let argument = code[at + call.len()..].strip_prefix('"').unwrap_or_default();
+            let literal = argument.split('"').next().unwrap_or_default();
+            let is_word = |word: &&str| !word.is_empty() && word.chars().all(char::is_alphabetic);
+            if literal.split(' ').filter(is_word).count() > 1
+                || SENTENCES.iter().any(|sentence| code[..at].ends_with(sentence))
+            {
+                return true;
+            }
+        }
+    }
+    [".because == ", ".because != ", "headline.text == "].iter().any(|test| code.contains(test))
+}
+
+#[test]
+fn sentences_are_told_from_other_texts() {
+    for code in [
+        r#"why.contains("is a single server")"#,
+        "headline\n    .text\n    .starts_with(BUG)",
+        "old.because != new.because",
+    ] {
+        assert!(reads_a_sentence(code), "{code}");
+    }
+    for code in [r#"url.contains("://")"#, r#"text.contains("kind: Pod")"#, "all.contains(&one)"] {
+        assert!(!reads_a_sentence(code), "{code}");
+    }
+}
+
+/// Rewording a sentence must not change a result, so whatever words it also provides the fact as a type.
+#[test]
+fn no_decision_reads_a_sentence_of_quorate() {
+    // Folders and files of these names read what an earlier release has stored, or are tests.
+    let earlier_or_tests = [COMPAT, "earlier", "earlier.rs", "matrix", "tests.rs"];
+    // These read the words of databases and of other programs.
+    let foreign = ["src/engine/databases", "src/engine/support", "src/engine/worlds/live"];
+    // These lie among them, but pass on Quorate's own errors.
+    let own = ["manifests/mod.rs", "manifests/render/mod.rs", "own/model.rs"];
+    let mut found = Vec::new();
+    for (path, text) in files(&root().join("src")) {
+        let path = path.strip_prefix(root()).expect("it is inside");
+        let is_exempt = path.iter().any(|part| earlier_or_tests.iter().any(|name| part == *name))
+            || foreign.iter().any(|folder| path.starts_with(folder))
+                && !own.iter().any(|file| path.ends_with(file));
+        if !is_exempt && reads_a_sentence(&without_tests(&text)) {
+            found.push(path.to_owned());
+        }
+    }
+    // That page only shortens a stored counterexample for display.
+    found.retain(|path| !path.ends_with("report/nights/page.rs"));
+    assert!(found.is_empty(), "{found:?}");
+}
+
 #[test]
 fn protocols_perform_no_io() {
     let src = engine();
