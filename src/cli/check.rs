@@ -12,15 +12,17 @@ use quorate_checker::{
     LoadedHistory, Object, Syntax, Verdict,
 };
 use quorate_engine::runs::judge::{
-    CheckedProperty, Examined, Headline, Until, combined, examine, of_files,
+    CheckedFiles, CheckedProperty, Examined, Headline, Mark, Until, combined, examine,
+    named_anomalies,
 };
 use quorate_engine::runs::source::client_logs;
 use quorate_engine::runs::store::RunDir;
 use quorate_engine::support::time::{Nanos, parse_duration};
 use quorate_engine::support::wording::and_more;
+use quorate_engine::workloads::NamedAnomaly;
 use quorate_output::report::{
     self, StalenessResult, conditions, counted, documents_json, explanation, isolation_levels,
-    keys_json, not_linearizable_either, wrap,
+    keys_json, other_violations, wrap,
 };
 use serde_json::{Value, json};
 
@@ -179,15 +181,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
         // `rest` is gone by now, so nothing is copied.
         let results = Arc::make_mut(&mut results);
         match checked {
-            Ok(mut checked) => {
-                if checked.headline.met().is_none()
-                    && let Some(failure) = args.failure_of_run(path)
-                {
-                    results.failed_run.get_or_insert_with(|| failure.clone());
-                    checked.headline = failure;
-                }
-                results.add(checked);
-            }
+            Ok(checked) => results.add(checked, args.failure_of_run(path)),
             Err(error) if args.files.len() == 1 => {
                 return Err(error);
             }
@@ -214,7 +208,7 @@ fn check_merged(args: &CheckArgs, limits: Limits) -> Result<Exit> {
     let (recorded, format) = while_reading(|over| rest.give_up(over), read)?;
     let loaded = Loaded::new(recorded, format);
     let mut results = Results::default();
-    results.add(check_loaded(args, &name, &loaded, limits)?);
+    results.add(check_loaded(args, &name, &loaded, limits)?, None);
     results.print(&as_one, limits.over())
 }
 
@@ -232,67 +226,56 @@ pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
 /// The results of the files so far.
 #[derive(Clone, Default)]
 struct Results {
-    /// The last one.
-    headline: Option<Headline>,
-    /// The first run that has failed in a way which its values do not show.
-    failed_run: Option<Headline>,
-    grounds: Vec<(CheckedProperty, Assessment)>,
+    files: CheckedFiles,
     texts: String,
     documents: Vec<Value>,
 }
 
 impl Results {
-    fn add(&mut self, Checked { headline, text, mut json, grounds }: Checked) {
+    fn add(
+        &mut self,
+        Checked { headline, text, mut json, grounds }: Checked,
+        failure_of_run: Option<Headline>,
+    ) {
+        let headline = self.files.add(headline, grounds, failure_of_run);
         json["headline"] = json!(headline);
         self.documents.push(json);
         self.texts += &text;
-        self.headline = Some(headline);
-        self.grounds.push(grounds);
     }
 
     /// Prints all results. The worst one determines the exit code.
     fn print(self, args: &CheckArgs, over: Option<&str>) -> Result<Exit> {
-        let unreadable = args.files.len() - self.grounds.len();
-        let headline = match args.files.len() {
-            1 => self.headline,
-            _ => match of_files(&self.grounds, unreadable, over) {
-                Some(violation) if violation.exit_code() == 1 => Some(violation),
-                other => self.failed_run.or(other),
-            },
-        };
-        let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
-        let may_be_parts = self.grounds.len() > 1
+        let unreadable = args.files.len() - self.files.count();
+        let headline = self.files.headline(unreadable, over);
+        let summary = (self.files.count() > 0).then(|| wrap(&headline.to_string(), 0, 2) + "\n");
+        let may_be_parts = self.files.count() > 1
             && !args.separately
             && args.files.iter().all(|path| quorate_engine::runs::source::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
         let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
-        // A file that cannot be read must not leave a report that passes.
-        let is_clear = |it: &Headline| unreadable == 0 || it.exit_code() != 0;
-        let judged = headline
-            .clone()
-            .filter(is_clear)
-            .unwrap_or_else(|| Headline::inconclusive("a history cannot be read"));
-        args.ci.write_result(("check", "histories"), &judged, || text.clone());
+        let is_out_of_budget = over.is_none() && self.files.is_out_of_budget();
+        args.ci.write_result(("check", "histories"), &headline, || text.clone());
         args.output.print_serialized(
             || documents_json(&self.documents),
-            || ended(text, &judged, |line| args.next(&line, &judged)),
+            || ended(text, &headline, |line| args.next(&line, &headline, is_out_of_budget)),
         )?;
-        Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
-            Some(Exit::NotAsExpected) => Exit::NotAsExpected,
-            _ if unreadable > 0 => Exit::BadInput,
-            exit => exit.unwrap_or(Exit::BadInput),
+        Ok(match Exit::of_headline(&headline) {
+            Exit::Unknown if unreadable > 0 => Exit::BadInput,
+            exit => exit,
         })
     }
 }
 
 impl CheckArgs {
-    fn next(&self, line: &Retyped, headline: &Headline) -> Option<Next> {
-        match (headline.reason(), &self.files[..]) {
-            (Some(why), _) if why.contains("budget") => for_budget(line, self.budget.budget),
-            (None, [file]) if file.is_file() && self.condition.is_linearizable() => Next::checked(
-                "This draws the violation",
-                &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
-            ),
+    fn next(&self, line: &Retyped, headline: &Headline, is_out_of_budget: bool) -> Option<Next> {
+        match (headline.mark, &self.files[..]) {
+            (Mark::Inconclusive, _) if is_out_of_budget => for_budget(line, self.budget.budget),
+            (Mark::Violated, [file]) if file.is_file() && self.condition.is_linearizable() => {
+                Next::checked(
+                    "This draws the violation",
+                    &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
+                )
+            }
             _ => None,
         }
     }
@@ -311,7 +294,7 @@ impl Rest {
     pub(super) fn give_up(self, over: &str) -> u8 {
         let mut results = Arc::unwrap_or_clone(self.results);
         for path in &self.args.files[self.place..] {
-            results.add(not_read(path, over));
+            results.add(not_read(path, over), None);
         }
         results.print(&self.args, Some(over)).map_or(255, Exit::code)
     }
@@ -356,6 +339,7 @@ fn check_loaded(args: &CheckArgs, path: &Path, loaded: &Loaded, limits: Limits) 
         let one = OneConsistency::new(consistency, examined);
         Found {
             keys: one.assessment(),
+            anomalies: Vec::new(),
             asked: CheckedProperty::consistency(consistency),
             verdict: one.verdict(),
             shown: one.shown(),
@@ -370,9 +354,9 @@ fn check_loaded(args: &CheckArgs, path: &Path, loaded: &Loaded, limits: Limits) 
 
 /// Combines a result with what was read, for output.
 fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checked {
-    let Found { keys, asked, verdict: found, shown, details, mut json } = found;
+    let Found { keys, anomalies, asked, verdict: found, shown, details, mut json } = found;
     let assessment = loaded.assess(keys, asked.property());
-    let headline = asked.headline(&assessment, limits.over());
+    let headline = asked.headline_naming(&anomalies, &assessment, limits.over());
     let verdict = assessment.conclusion().verdict();
     let shown = if verdict == found { &shown } else { verdict.name() };
     // A counterexample from a history that was misunderstood would be a false accusation.
@@ -406,6 +390,8 @@ fn not_read(path: &Path, over: &str) -> Checked {
 struct Found {
     /// The results for its keys.
     keys: Assessment,
+    /// The anomaly of each invalid key.
+    anomalies: Vec<NamedAnomaly>,
     asked: CheckedProperty,
     /// The verdict on the recorded operations, regardless of caveats about the recording.
     verdict: Verdict,
@@ -439,7 +425,8 @@ fn on_isolation(
     }
     let (shown, details, json) = on_level(level, &result[0]);
     let (keys, asked) = (Assessment::of_results(result), CheckedProperty::isolation(level));
-    Ok(Some(Found { keys, asked, verdict: result[0].verdict(), shown, details, json }))
+    let anomalies = named_anomalies(recorded, result);
+    Ok(Some(Found { keys, anomalies, asked, verdict: result[0].verdict(), shown, details, json }))
 }
 
 /// The result for each isolation level; empty if the object has no transactions.
@@ -484,12 +471,14 @@ fn all_conditions(
         "staleness": more.then(|| StalenessResult::from(&staleness)),
     });
     json["keys"] = keys_json(&results);
+    let anomalies = named_anomalies(recorded, &results);
     Found {
         keys: Assessment::of_results(&results),
         asked: CheckedProperty::of(recorded.object),
         verdict,
         shown: verdict.name().to_owned(),
-        details: keys_text(&results) + &details,
+        details: keys_text(&results, &anomalies) + &details,
+        anomalies,
         json,
     }
 }
@@ -576,8 +565,8 @@ impl<'p> Facts<'p> {
     }
 }
 
-/// How the keys were decided, and the first counterexamples.
-pub(super) fn keys_text(results: &[KeyResult]) -> String {
+/// How the keys were decided, and the first counterexamples. `anomalies` has one for each invalid key.
+pub(super) fn keys_text(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> String {
     let mut out = String::new();
     for (engine, why, count) in engines(results) {
         let keys = counted(count as u64, "key");
@@ -595,11 +584,12 @@ pub(super) fn keys_text(results: &[KeyResult]) -> String {
                 told += 1;
                 out += &format!("\n{}", explanation(story));
             }
-            Finding::Invalid { anomaly, .. } => others.push((key.unwrap_or_default(), *anomaly)),
+            Finding::Invalid { .. } => others.push(key.unwrap_or_default()),
             Finding::Unknown { .. } => undecided.push(result),
         }
     }
-    out += &not_linearizable_either(&others);
+    let others: Vec<_> = others.into_iter().zip(anomalies.iter().skip(told).copied()).collect();
+    out += &other_violations(&others);
     if told > 0 {
         out + &left_undecided(&undecided)
     } else {

@@ -1,7 +1,7 @@
 //! Prints the outcome of `quorate run`, and writes its page.
 
 use anyhow::{Context, Result};
-use quorate_checker::Gap;
+use quorate_checker::{Conclusion, Gap};
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::protocol::Object;
 use quorate_engine::runs::judge::{Headline, checked_as};
@@ -83,7 +83,7 @@ impl Ended<'_> {
                 format!("quorate shrink {}", shell_path(dir.path())),
             )
         };
-        let is_bug = headline.text.starts_with("BUG");
+        let is_bug = checked.grounds.is_bug;
         if headline.exit_code() == 1 && (is_bug || !workload.expect.is_found()) {
             let of_settings = (!is_bug && !checked.grounds.has_too_much_downtime)
                 .then(|| enough.after_violation())
@@ -101,7 +101,7 @@ impl Ended<'_> {
                 &tested.line.with("record-only", "").with("until-violation", ""),
             );
         }
-        if headline.text.contains("budget") {
+        if checked.grounds.needs_larger_budget {
             return for_budget(&tested.line, args.budget.budget);
         }
         if workload.config.n == 1
@@ -121,7 +121,11 @@ impl Ended<'_> {
                 &longer.line.with("nemesis", first.kind.name),
             );
         }
-        enough.without_guarantee().or_else(|| longer.after_too_little())
+        let is_undecided = matches!(guarantee.conclusion(), Conclusion::Undecided(_));
+        enough
+            .without_guarantee()
+            .or_else(|| enough.without_deletes().filter(|_| is_undecided))
+            .or_else(|| longer.after_too_little())
     }
 
     /// The failure of a user's server has the exit code of a violation. For other nodes, scripts rely on the code of an error.

@@ -6,8 +6,10 @@
 mod accepted;
 mod against;
 mod checkout;
+mod earlier;
 mod findings;
 mod fixes;
+mod key;
 
 use rayon::prelude::*;
 use serde::Serialize;
@@ -15,6 +17,7 @@ use serde::Serialize;
 pub use self::accepted::Accepted;
 pub use self::checkout::Checkout;
 use super::{Question, Requirements};
+use crate::databases::manifests::Skip;
 
 /// How much a finding counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -62,6 +65,16 @@ pub struct Finding {
     /// Of two findings of one rule, the worse one has more.
     #[serde(skip)]
     gravity: usize,
+    /// What identifies it in a file of accepted findings, whatever its wording. Advice needs none.
+    #[serde(skip)]
+    key: Option<String>,
+}
+
+impl Finding {
+    /// Such as `kafka/orders.yaml:7`.
+    pub fn place(&self) -> String {
+        format!("{}:{}", self.path, self.line)
+    }
 }
 
 /// A cluster that was found.
@@ -84,7 +97,7 @@ pub struct Report {
     /// The open ones first, and of these the worst.
     pub findings: Vec<Finding>,
     /// Each path with its reason.
-    pub skipped: Vec<(String, String)>,
+    pub skipped: Vec<(String, Skip)>,
     pub notes: Vec<String>,
     pub has_base: bool,
     /// Whether it is no news, and no mistake, if no cluster can be checked.
@@ -136,7 +149,7 @@ impl Lint<'_> {
         let mut findings = Vec::new();
         for (cluster, judged) in head.clusters.iter().zip(results.collect::<Vec<_>>()) {
             let Some(judged) = judged else {
-                let why = format!("{} is a single server, as for development", cluster.name);
+                let why = Skip::SingleServer(cluster.name.clone());
                 report.skipped.push((cluster.path.clone(), why));
                 continue;
             };

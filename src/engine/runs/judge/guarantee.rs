@@ -5,6 +5,7 @@ use quorate_checker::{Anomaly, Consistency, Explanation, Verdict};
 use super::Hierarchy;
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
+use crate::support::wording::plural;
 use crate::workloads::{Expectation, RunSpec, Symptom, Symptoms};
 
 /// The result for the guarantee.
@@ -16,6 +17,8 @@ pub(super) enum Guarantee {
     Violated(String),
     /// It is undecided for this reason.
     Undecided(&'static str),
+    /// It is undecided, since the check ran out of its budget.
+    OutOfBudget,
     /// The run could not have shown a violation, for this reason.
     Untested(&'static str),
 }
@@ -50,7 +53,7 @@ impl Guarantee {
         let mut open = match (object.kind().words.undecided, condition.consistencies()) {
             // These objects have no weaker models.
             (Some(why), _) => return if is_unknown { Self::Undecided(why) } else { Self::Holds },
-            (None, [] | [Consistency::Linearizable]) => is_unknown.then_some(OUT_OF_BUDGET),
+            (None, [] | [Consistency::Linearizable]) => is_unknown.then_some(Self::OutOfBudget),
             (None, _) => None,
         };
         let mut untested = None;
@@ -69,11 +72,13 @@ impl Guarantee {
                 }
                 Some(Verdict::Unknown) | None => {
                     let row = hierarchy.rows.iter().find(|row| row.consistency == *consistency);
-                    open = Some(row.and_then(|row| row.why).unwrap_or(OUT_OF_BUDGET));
+                    open = Some(
+                        row.and_then(|row| row.why).map_or(Self::OutOfBudget, Self::Undecided),
+                    );
                 }
             }
         }
-        open.map(Self::Undecided).or(untested.map(Self::Untested)).unwrap_or(Self::Holds)
+        open.or(untested.map(Self::Untested)).unwrap_or(Self::Holds)
     }
 
     /// The result for two guarantees together: the worse one, or else the first.
@@ -81,7 +86,7 @@ impl Guarantee {
         let rank = |result: &Self| match result {
             Self::Holds => 0,
             Self::Untested(_) => 1,
-            Self::Undecided(_) => 2,
+            Self::Undecided(_) | Self::OutOfBudget => 2,
             Self::Violated(_) => 3,
         };
         if rank(&other) > rank(&self) { other } else { self }
@@ -148,9 +153,13 @@ pub(super) fn named(anomaly: Anomaly, all: &[Anomaly]) -> String {
 
 /// The same, but reads that have missed a delete go by their own name.
 pub(super) fn named_with(anomaly: Anomaly, all: &[Anomaly], symptoms: &Symptoms) -> String {
+    let zombies = |count: u64| plural(count, "zombie read", "zombie reads");
+    let keys = all.iter().filter(|other| **other == anomaly).count();
+    let zombie_keys = symptoms.zombie_keys.values().filter(|class| **class == anomaly).count();
     match (anomaly, symptoms.zombie_reads) {
-        (Anomaly::StaleRead | Anomaly::LostWrite, 1..) => {
-            format!("{}, and deleted data came back", named(anomaly, all))
+        _ if zombie_keys >= keys.max(1) => zombies(keys as u64).to_owned(),
+        (Anomaly::StaleRead | Anomaly::LostWrite, count @ 1..) => {
+            format!("{} and {}", named(anomaly, all), zombies(count))
         }
         _ => named(anomaly, all),
     }
