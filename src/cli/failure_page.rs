@@ -57,7 +57,7 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
         result.add_evidence(evidence);
     }
     result.headline = Headline::violated(headline.trim(), false);
-    result.caveats = stored.map_or_else(|| workload.caveats(None), |stored| stored.caveats);
+    result.caveats = stored.map_or_else(|| workload.caveats(), |stored| stored.caveats);
     result.workload.clone_from(&workload.name);
     subject.title = workload.name;
     subject.origin.retain(|(name, _)| *name != "reproduce");

@@ -9,6 +9,7 @@ mod invariants;
 mod jobs;
 mod judgement;
 mod objects;
+mod one_question;
 mod ordered;
 mod protocol;
 mod quorum;

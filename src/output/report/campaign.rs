@@ -134,17 +134,18 @@ pub fn campaign_json(manifest: &CampaignManifest, tally: &Tally, headline: &Head
 /// The result of a campaign as JUnit XML, with a test case for each workload. `missing` says why the campaign is
 /// incomplete, if it is; no test case passes then.
 pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str>) -> String {
-    let cases =
-        workloads.iter().enumerate().map(|(workload_index, workload)| {
-            let headline = tally.workload_headline(workloads, workload_index, missing);
-            let failures: Vec<String> = (tally.groups.iter())
-                .filter(|group| group.workload_index == workload_index && group.is_failure)
-                .map(|group| reproduction(workloads, tally, group))
-                .collect();
-            Document::new(&headline, &workload.caveats())
-                .with_body(&failures.join("\n"))
-                .test_case(("torture", &workload.name), 0.0, &headline.text)
-        });
+    let cases = workloads.iter().enumerate().map(|(workload_index, workload)| {
+        let headline = tally.workload_headline(workloads, workload_index, missing);
+        let failures: Vec<String> = (tally.groups.iter())
+            .filter(|group| group.workload_index == workload_index && group.is_failure)
+            .map(|group| reproduction(workloads, tally, group))
+            .collect();
+        Document::new(&headline, &workload.caveats()).with_body(&failures.join("\n")).test_case(
+            ("torture", &workload.name),
+            0.0,
+            &headline.text,
+        )
+    });
     suite("torture", &cases.collect::<Vec<_>>())
 }
 

@@ -1,0 +1,73 @@
+//! Plain N, R and W get one answer, however they are written.
+
+use rand::RngExt as _;
+
+use super::{ask, draws, summary};
+use crate::shell::Shell;
+
+#[test]
+fn plain_quorums_are_judged_by_their_arithmetic_in_every_form() {
+    for mut rng in draws(6) {
+        let n = rng.random_range(2..=5);
+        let [r, w] = [(); 2].map(|()| rng.random_range(n / 2..=n));
+        let failures = rng.random_range(0..=1);
+        let (protocol, versions) =
+            if rng.random() { ("abd", "counters") } else { ("lww", "timestamps") };
+        let write_back: bool = rng.random();
+        let is_strict: bool = rng.random();
+        let is_linearizable = protocol == "abd" && (write_back || r == n);
+        let holds =
+            r + w > n && w > 1 && n - r.max(w) >= failures && (is_linearizable || !is_strict);
+
+        let shell = Shell::new();
+        let cluster = format!(
+            "[cluster]\nprotocol = '{protocol}'\nnodes = {n}\nr = {r}\nw = {w}\nwrite_back = {write_back}\n"
+        );
+        shell.write("plain.toml", &cluster);
+        // No setting of plain quorums stands for this field.
+        shell.write("protocol.toml", cluster + "digests = false");
+        let model = if is_strict { "linearizable" } else { "weakly-regular" };
+        for form in [
+            &format!("-n {n} -r {r} -w {w} --protocol {protocol} --set write_back={write_back}"),
+            &format!(
+                "quorums --rf {n} -r {r} -w {w} --versions {versions} --write-back {write_back}"
+            ),
+            "plain.toml",
+            "protocol.toml",
+        ] {
+            for (command, options) in [
+                ("explain", ""),
+                ("run", "--ops 100 --nemesis none --seed 1"),
+                ("compare", "--ops 100 --nemesis healthy --rounds 1"),
+            ] {
+                let command = format!(
+                    "{command} {form} --consistency {model} --failures {failures} {options}"
+                );
+                let answer = ask(&shell, command.trim());
+                assert_eq!(
+                    answer.0,
+                    i32::from(!holds),
+                    "{n} {r} {w} {command}: {}",
+                    summary(&answer)
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn plain_quorums_have_levels_racks_advice_and_a_workload() {
+    let shell = Shell::new();
+    let said = shell
+        .quorate("explain -n 5 -r quorum -w quorum --racks 3 --lose-rack --html c.html")
+        .ends(0)
+        .out;
+    assert!(said.contains("N=5 R=3 W=3 (a store with version counters"), "{said}");
+    shell.quorate("explain -n 5 --racks 2 --lose-rack").ends(1);
+    shell.quorate("explain --quorums grid:2x2 --failures 2").ends(1);
+    shell.quorate("explain --protocol raft -n 5 --failures 2 --restart").ends(0);
+    let advice = shell.quorate("recommend -n 3 -w 2 --rounds 1").ends(0).out;
+    assert!(advice.starts_with("✓ Recommended: R=2 W=2"), "{advice}");
+    shell.quorate("init -n 4 -r 2 -w 3").ends(0);
+    assert_eq!(ask(&shell, "explain quorate.toml").1["name"], "quorums N=4 R=2 W=3");
+}
