@@ -90,6 +90,10 @@ pub(crate) struct Observed {
     pub(crate) missing_read_mode: OnceLock<&'static str>,
     /// Whether its version has all the settings that were asked for.
     pub(crate) has_all_settings: OnceLock<bool>,
+    /// How test data that a client has created differs from its settings.
+    pub(crate) mismatch: OnceLock<String>,
+    /// The settings that its nodes could not confirm, each with the reason.
+    pub(crate) unconfirmed_settings: OnceLock<Vec<String>>,
 }
 
 /// Clusters are equal if they were given and discovered alike, however they are reached and whatever their runs have shown.

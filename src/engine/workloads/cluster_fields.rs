@@ -172,7 +172,8 @@ fn read_settings(
         let wrong =
             |problem| source.error(file.place(field).unwrap_or(&Place::Default), field, problem);
         if let Some(name) = servers::setting_name(system, &key) {
-            if existing.is_some() {
+            // Servers that can report the setting are asked for it before a run begins.
+            if existing.is_some() && system.read_back.is_none() {
                 return Err(wrong(format!(
                     "`{key}` is a setting of the servers, which already run"
                 )));

@@ -37,6 +37,14 @@ pub(crate) fn server_settings(real: &RealCluster) -> BTreeMap<String, String> {
     real.spec().server_settings.iter().map(named).collect()
 }
 
+impl RealCluster {
+    /// The settings that go to the servers unchanged, by their names in `--set`.
+    #[doc(hidden)]
+    pub fn passed_settings(&self) -> BTreeMap<String, String> {
+        server_settings(self)
+    }
+}
+
 /// The names of the settings that Quorate passes on without knowing them.
 pub(crate) fn unknown_settings(real: &RealCluster) -> Vec<String> {
     server_settings(real).into_keys().filter(|name| name.starts_with(PASSED)).collect()

@@ -28,6 +28,7 @@ pub(super) const DATABASE: Database = Database {
         members: Some(&live::Cassandra),
         replicas: Some(&live::Cassandra),
         has_deletes: true,
+        read_back: Some(&live::Cassandra),
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: None, needs_table: true }),
         under_load: UnderLoad {

@@ -12,7 +12,7 @@ use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::View;
 use crate::databases::DATABASES;
 use crate::databases::live::capabilities::{
-    Admission, Db, Lifecycle, Maintain, Members, Replicas, Upkeep,
+    Admission, Db, Lifecycle, Maintain, Members, ReadBack, Replicas, Upkeep,
 };
 use crate::databases::live::{RealCluster, SystemInfo, TestData};
 use crate::support::time::{Nanos, SECOND};
@@ -73,6 +73,7 @@ pub struct System {
     pub(crate) maintenance: Option<&'static dyn Maintain>,
     pub(crate) upkeep: Option<&'static dyn Upkeep>,
     pub(crate) replicas: Option<&'static dyn Replicas>,
+    pub(crate) read_back: Option<&'static dyn ReadBack>,
     /// What campaigns and the faults of servers need to know.
     pub internals: &'static Internals,
     /// What a benchmark needs to know.
@@ -147,6 +148,7 @@ impl System {
             maintenance: None,
             upkeep: None,
             replicas: None,
+            read_back: None,
             internals: &Internals::UNKNOWN,
             under_load: UnderLoad::UNKNOWN,
             compatible: None,

@@ -24,6 +24,7 @@ pub(super) const DATABASE: Database = Database {
     servers: &[System {
         lifecycle: Some(&live::Kafka),
         test_data: Some(&live::Kafka),
+        read_back: Some(&live::Kafka),
         internals: &live::INTERNALS,
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },
         started_with,

@@ -26,6 +26,7 @@ pub(super) const DATABASE: Database = Database {
         maintenance: Some(&live::MongoDb),
         members: Some(&live::MongoDb),
         replicas: Some(&live::MongoDb),
+        read_back: Some(&live::MongoDb),
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         units: |_| Some("mongod mongodb".to_owned()),

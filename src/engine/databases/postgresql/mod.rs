@@ -29,6 +29,7 @@ pub(super) const DATABASE: Database = Database {
         test_data: Some(&live::PostgreSql),
         maintenance: Some(&live::PostgreSql),
         replicas: Some(&live::PostgreSql),
+        read_back: Some(&live::PostgreSql),
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: Some(("any", "on")), needs_table: true }),
         under_load: UnderLoad::USUAL,

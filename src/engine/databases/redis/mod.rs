@@ -25,6 +25,7 @@ pub(super) const DATABASE: Database = Database {
             lifecycle: Some(&live::Redis),
             test_data: Some(&live::Redis),
             maintenance: Some(&live::Redis),
+            read_back: Some(&live::Redis),
             internals: &live::INTERNALS,
             compatible: Some(Compatible { modes: Some(("any", "async")), needs_table: false }),
             under_load: UnderLoad::USUAL,

@@ -83,6 +83,7 @@ impl Tested {
         tested.settings.extend(spec.settings.clone());
         tested.settings.extend(server_settings(real));
         tested.notes.extend(unknown_settings_caveat(real));
+        tested.notes.extend(real.unconfirmed_settings());
         if let Some(release) = &spec.programs.upgrade_to {
             tested.notes.push(format!("the test includes a rolling upgrade to {release}"));
         }

@@ -45,9 +45,11 @@ use super::first_requests::try_client;
 use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
 use super::leaders::Leaders;
+use super::settings::SettingsCheck;
 use super::{LiveError, LiveSettings, RunPaths};
 use crate::cluster::PublishedPorts;
 use crate::cluster::site::Location;
+use crate::databases::live::facts::Scope;
 use crate::databases::live::{AnyClient, Cluster, Existing, RealCluster, TestData, VERIFY};
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{NodeId, NodeSet};
@@ -173,6 +175,8 @@ impl ExistingNodes {
         };
         let real = &existing.real;
         let (cluster, requests) = connect(existing)?;
+        SettingsCheck { real, cluster: &cluster, requests: &requests, cancel: place.cancel }
+            .require_of_running_servers()?;
         let test_data = test_data(real);
         if exists_at_any(&requests, &cluster, test_data)? {
             return Err(occupied(existing, test_data.home()));
@@ -231,7 +235,24 @@ impl ExistingNodes {
         {
             let _ = self.cluster.spec().observed.replication.set(replication);
         }
-        Ok(())
+        let check = SettingsCheck {
+            real: &self.existing.real,
+            cluster: &self.cluster,
+            requests: &self.requests,
+            cancel: self.cancel,
+        };
+        check.confirm_applied(&[Scope::TestData])
+    }
+
+    /// Fails unless the servers already have the settings of a run. Creates nothing.
+    pub(super) fn check_settings(existing: &Existing, cancel: Cancel) -> Result<(), LiveError> {
+        let real = &existing.real;
+        if real.settings_in(Scope::Servers).is_empty() {
+            return Ok(());
+        }
+        let (cluster, requests) = connect(existing)?;
+        SettingsCheck { real, cluster: &cluster, requests: &requests, cancel }
+            .require_of_running_servers()
     }
 
     /// The clients of a run.

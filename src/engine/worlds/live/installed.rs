@@ -43,9 +43,11 @@ use super::hosts::{Hosts, LOGS, file_name, make_dir, remove_dir};
 use super::leaders::Leaders;
 use super::netns::Netns;
 use super::power::Disk;
+use super::settings::SettingsCheck;
 use super::{DISKS, LiveError, LiveSettings, RunPaths};
 use crate::cluster::endpoint::{Access, Login};
 use crate::cluster::own_server::ServerInterface;
+use crate::databases::live::facts::Scope;
 use crate::databases::live::{
     AnyClient, Build, BuildError, Cluster, Member, Pending, RealCluster, Role, Service, Start,
     Statements, System, capabilities,
@@ -412,7 +414,14 @@ impl Installed {
                 }
             }
         };
-        prepared.map_err(|why| LiveError::Unprepared { system, why })
+        prepared.map_err(|why| LiveError::Unprepared { system, why })?;
+        let check = SettingsCheck {
+            real: &self.real,
+            cluster: &self.members.cluster(),
+            requests: &self.health_checks,
+            cancel: self.cancel,
+        };
+        check.confirm_applied(&[Scope::Servers, Scope::TestData])
     }
 
     /// Sends a request to the cluster, and waits for the response.

@@ -33,6 +33,7 @@ mod power;
 mod programs;
 mod remote;
 mod rootless;
+mod settings;
 mod shared_ledger;
 mod stdout;
 mod testbed;

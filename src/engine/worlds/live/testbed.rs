@@ -12,9 +12,9 @@ use super::existing::ExistingNodes;
 use super::filter::joined;
 use super::hosts::Hosts;
 use super::installed::Installed;
-use super::{Live, LiveError, LiveSpec, RunPaths, make_disks};
+use super::{Live, LiveError, LiveSpec, RunPaths, make_disks, settings};
 use crate::cluster::endpoint::Access;
-use crate::databases::live::{AnyClient, Cluster, Member, RealCluster};
+use crate::databases::live::{AnyClient, Cluster, Existing, Member, RealCluster};
 use crate::model::promise::Hazards;
 use crate::support::time::Nanos;
 use crate::worlds::World;
@@ -60,6 +60,11 @@ impl Testbed {
         Ok(Self { nodes, cluster, namespace, place: place.clone() })
     }
 
+    /// Fails if the servers of a cluster that already runs lack a setting, as a later start would.
+    pub(crate) fn check_settings(place: &RunPaths, existing: &Existing) -> Result<(), LiveError> {
+        ExistingNodes::check_settings(existing, place.cancel)
+    }
+
     /// The world into which faults are injected, as in any run. It has no clients, so it takes no operations.
     pub(crate) fn nodes(&mut self) -> &mut impl World {
         &mut self.nodes
@@ -103,6 +108,9 @@ impl Testbed {
             Ok(work(&mut world))
         };
         let result = thread::scope(|scope| joined(scope.spawn(inside)));
+        if let Some(problem) = real.spec.observed.mismatch.get() {
+            return Err(settings::refusal(problem.clone()));
+        }
         result
             .map(|result| (result, factory.cpu_per_request()))
             .map_err(|error| LiveError::SetUp { what: "the clients", error })

@@ -15,6 +15,8 @@ use crate::databases::live::{Cluster, MARK};
 use crate::model::protocol::NodeId;
 
 pub(super) const NAME: &str = "quorate";
+/// The settings that are options of the table.
+pub(super) const TABLE_OPTIONS: [&str; 2] = ["gc_grace_seconds", "read_repair"];
 /// How long the nodes may take to learn of the table. The caller waits a little longer, and then cannot tell why.
 pub(super) const AGREEMENT: Duration = Duration::from_secs(18);
 /// The same for nodes that have just started. They are still busy, and compete for the cores of one machine.
@@ -127,10 +129,8 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId, max_wait: Duration) 
         set_replicas(cluster, None).await?;
     }
     let option = |name: &str| Some(format!(" AND {name} = '{}'", spec.setting(name)?));
-    let (table, options) = (
-        table(spec),
-        ["gc_grace_seconds", "read_repair"].into_iter().filter_map(option).collect::<String>(),
-    );
+    let (table, options) =
+        (table(spec), TABLE_OPTIONS.into_iter().filter_map(option).collect::<String>());
     // `absent` is never written.
     let table = format!(
         "CREATE TABLE IF NOT EXISTS {table} (k bigint PRIMARY KEY, v bigint, absent int{}) \

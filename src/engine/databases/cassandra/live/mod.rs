@@ -9,6 +9,7 @@ mod keyspace;
 mod level;
 mod node;
 mod operator;
+mod read_back;
 mod replicas;
 mod session;
 
@@ -23,7 +24,7 @@ use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, Stored, View};
 use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::{AnyClient, SessionClient};
-use crate::databases::live::facts::{Program, SystemInfo};
+use crate::databases::live::facts::{Program, Scope, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::{
     Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Setting, Start, TestData,
@@ -66,7 +67,8 @@ const SETTINGS: &[Setting] = &[
         replicas::TIMESTAMPS,
         &["client", "server", "seconds"],
         "whose clock orders plain writes; by default client with several data centres and in `compare`, else server; `seconds` makes writes tie",
-    ),
+    )
+    .of(Scope::Clients),
     Setting::new(
         "read_repair",
         &["BLOCKING", "NONE"],
@@ -81,12 +83,14 @@ const SETTINGS: &[Setting] = &[
         describe::SYNC,
         &["batch", "periodic", "group"],
         "when nodes sync their commit log; by default batch, where Cassandra has periodic",
-    ),
+    )
+    .of(Scope::Servers),
     Setting::new(
         HINT_WINDOW.option,
         &["DURATION"],
         "how long coordinators keep hints; by default 3h, and 0s for no hints",
-    ),
+    )
+    .of(Scope::Servers),
 ];
 
 /// The settings of a run besides its levels, as `explain` takes them.
@@ -116,12 +120,6 @@ impl Facts for Cassandra {
     }
 
     fn check(&self, modes: Modes, spec: &ClusterSpec, nodes: usize) -> Result<(), String> {
-        if let Some(name) = [describe::SYNC, HINT_WINDOW.option]
-            .into_iter()
-            .find(|name| spec.setting(name).is_some() && spec.view().is_some())
-        {
-            return Err(format!("`{name}` is a setting of the servers, which already run"));
-        }
         if let Some(text) =
             spec.setting(HINT_WINDOW.option).filter(|text| milliseconds(text).is_none())
         {

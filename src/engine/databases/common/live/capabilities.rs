@@ -8,6 +8,7 @@ use std::future::ready;
 use std::io;
 use std::sync::Arc;
 
+use super::read_back::Reading;
 use super::{
     AnyClient, Cluster, DataLossHazard, IsolationMode, Modes, Pending, Role, Service, Setting,
     Start, SystemInfo,
@@ -125,6 +126,19 @@ pub(crate) trait Lifecycle: Health {
 pub(crate) struct MissingReadMode {
     pub(crate) mode: &'static str,
     pub(crate) reason: String,
+}
+
+/// How to ask a node which settings are in effect. Without this trait, settings are named as not confirmed.
+pub(crate) trait ReadBack: Sync {
+    /// Whether a setting of the server or of the test data has the value that was asked for. Changes nothing. The name
+    /// has only letters, digits, `_`, `-` and `.`.
+    fn read_setting(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        name: String,
+        asked: String,
+    ) -> Pending<Result<Reading, String>>;
 }
 
 /// What a node with an empty disk needs from the other members. Without this trait, such a node just starts.

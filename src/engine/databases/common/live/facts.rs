@@ -61,6 +61,18 @@ pub struct Setting {
     pub values: &'static [&'static str],
     /// What it does, and its default.
     pub about: &'static str,
+    pub(crate) scope: Scope,
+}
+
+/// What a setting configures.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// The servers, when they start.
+    Servers,
+    /// The test data, when it is created for a cluster.
+    TestData,
+    /// The requests of clients, so that one cluster serves all its values.
+    Clients,
 }
 
 impl Setting {
@@ -75,7 +87,12 @@ impl Setting {
         values: &'static [&'static str],
         about: &'static str,
     ) -> Self {
-        Self { name, values, about }
+        // With this scope, a setting is read back, and its values never share a cluster.
+        Self { name, values, about, scope: Scope::TestData }
+    }
+
+    pub(crate) const fn of(self, scope: Scope) -> Self {
+        Self { scope, ..self }
     }
 
     /// Whether it has an option of its own.

@@ -18,6 +18,7 @@ pub(crate) mod install;
 mod java;
 mod load;
 pub(crate) mod padding;
+pub(crate) mod read_back;
 mod real;
 pub mod release;
 pub(crate) mod scram;

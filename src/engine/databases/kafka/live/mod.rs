@@ -4,6 +4,7 @@ mod client;
 mod describe;
 mod internals;
 mod login;
+mod read_back;
 mod records;
 mod replication;
 mod session;

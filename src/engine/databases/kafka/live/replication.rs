@@ -2,6 +2,7 @@
 
 use super::{ALL, NONE, ONE, UNCLEAN};
 use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::facts::Scope;
 use crate::databases::live::{Cluster, DataLossHazard, Modes, Setting};
 use crate::model::promise::{Condition, Promise};
 
@@ -14,16 +15,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[],
         "the replicas of each topic; by default three, or two with write = unclean",
     ),
+    // Clients create the topics of each run with these two.
     Setting::new(
         MIN_INSYNC,
         &[],
         "with fewer replicas in sync, writes with acks=all are refused; by default a majority with write = all, else 1",
-    ),
+    )
+    .of(Scope::Clients),
     Setting::new(
         UNCLEAN_ELECTIONS,
         &["false", "true"],
         "whether a replica that is not in sync may become leader; by default only with write = unclean",
-    ),
+    )
+    .of(Scope::Clients),
 ];
 
 /// The settings that every topic of a test is created with, so that the guarantee never rests on a broker's defaults.

@@ -147,6 +147,17 @@ pub(super) async fn create(
     let request =
         CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(MAX_WAIT_MS);
     let answer = only(session.ask(&request, 2..=7).await?.topics)?;
+    // The rows of a comparison share the brokers, and only the first topic gets `read_back`.
+    for (name, asked) in replication.configs() {
+        let config = answer.configs.iter().flatten().find(|config| config.name.as_str() == name);
+        if let Some(found) = config.and_then(|config| config.value.as_deref())
+            && found != asked
+        {
+            let reason = format!("a new topic has {name}={found}; expected {asked}");
+            let _ = cluster.spec().observed.mismatch.set(reason.clone());
+            return Ok(Err(NotCreated { reason, is_refused: true }));
+        }
+    }
     let (is_refused, hint) = match answer.error_code {
         NO_ERROR | ALREADY_EXISTS => return Ok(Ok(())),
         TOPIC_DENIED | CLUSTER_DENIED => (true, lacks("Create")),

@@ -6,6 +6,7 @@ mod discovery;
 mod existing;
 mod internals;
 mod login;
+mod read_back;
 mod wire;
 
 use std::io;
@@ -21,7 +22,7 @@ use self::wire::{Connection, is_set, text};
 use crate::cluster::endpoint::{Access, Endpoint};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
-use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
+use crate::databases::live::facts::{Mode, Program, Scope, Setting, SystemInfo};
 use crate::databases::live::{
     AnyClient, Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, TestData,
 };
@@ -76,9 +77,12 @@ const SETTINGS: &[Setting] = &[
         JOURNAL,
         &["true", "false"],
         "whether a write waits for the journals; by default only with w=majority",
-    ),
-    Setting::new(PREFERENCE, PREFERENCES, "which members answer reads; primary by default"),
-    Setting::new(TIMEOUT, &[], "how long a write waits for other members; no limit by default"),
+    )
+    .of(Scope::Clients),
+    Setting::new(PREFERENCE, PREFERENCES, "which members answer reads; primary by default")
+        .of(Scope::Clients),
+    Setting::new(TIMEOUT, &[], "how long a write waits for other members; no limit by default")
+        .of(Scope::Clients),
     Setting::new(
         Setting::NODE,
         &[],

@@ -8,6 +8,7 @@ mod internals;
 mod members;
 mod own;
 mod patroni;
+mod read_back;
 mod session;
 
 use std::io;

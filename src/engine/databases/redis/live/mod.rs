@@ -7,6 +7,7 @@ mod health;
 mod internals;
 mod keys;
 mod merge;
+mod read_back;
 mod sentinel;
 mod server;
 pub(super) mod shards;
