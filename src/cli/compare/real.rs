@@ -138,6 +138,32 @@ fn label(real: &RealCluster, is_given: [bool; 2]) -> String {
     parts.join(" ")
 }
 
+/// Adds to the labels the settings of servers in which the rows differ. Saved baselines have labels without the others.
+fn label_server_settings(rows: &mut [Row]) {
+    let of_row =
+        |row: &Row| row.workload.real().map(RealCluster::passed_settings).unwrap_or_default();
+    let all: Vec<_> = rows.iter().map(of_row).collect();
+    for (row, settings) in rows.iter_mut().zip(&all) {
+        for (name, value) in settings {
+            if let Some(label) = &mut row.label
+                && all.iter().any(|others| others.get(name) != Some(value))
+            {
+                *label = format!("{label} {name}={value}");
+            }
+        }
+    }
+}
+
+/// Probes say nothing about the speed of servers with other settings, so such rows get no prediction.
+fn drop_uncalibrated_models(rows: &mut [Row], probes: &[Row]) {
+    let Some(probed) = probes.first().and_then(|probe| probe.workload.real()) else { return };
+    for row in rows {
+        if row.workload.real().is_some_and(|real| !real.has_same_server_settings(probed)) {
+            row.model = None;
+        }
+    }
+}
+
 impl CompareArgs {
     /// The rows of each version or program, and the probes if there is only one.
     pub(super) fn rows_of_builds(
@@ -322,6 +348,7 @@ impl CompareArgs {
                 RealRows { file: file.clone(), load: &self.load, latencies, value_size };
             maker.file.apply_overrides(Overrides { n, ..Overrides::default() });
             database.without_settings().set_up(&mut maker.file)?;
+            let mut first_settings = None;
             let row = |settings: &DatabaseArgs| {
                 let mut file = maker.file.clone();
                 settings.set_up(&mut file)?;
@@ -333,11 +360,12 @@ impl CompareArgs {
                         real.spec().replicas.iter().map(|(_, count)| format!(" RF {count}")),
                     );
                 }
+                first_settings.get_or_insert_with(|| settings.clone());
                 let config = row.workload.real().and_then(|real| real.terms(row.workload.config.n));
                 let deployment = config.and_then(|config| Options::from(&config).deployment().ok());
                 Ok(deployment.iter().fold(row, |row, deployment| self.explained(deployment, row)))
             };
-            let made = if plain.own_server().is_some_and(|server| !server.settings.is_empty()) {
+            let mut made = if plain.own_server().is_some_and(|server| !server.settings.is_empty()) {
                 let mut file = maker.file.clone();
                 database.set_up(&mut file)?;
                 DatabaseArgs::each_possible(
@@ -348,6 +376,7 @@ impl CompareArgs {
             } else {
                 database.each_combination(Vocabulary::Real(real.system), row)?
             };
+            label_server_settings(&mut made);
             for row in made {
                 let is_same = |other: &Row| {
                     other.label == row.label && other.workload.config.n == row.workload.config.n
@@ -356,9 +385,14 @@ impl CompareArgs {
                     rows.push(row);
                 }
             }
-            // Probes run on the cluster of the rows, which is only kept if there is one.
-            if sizes.len() * databases.len() == 1 {
+            // Probes run on the cluster of the first row, and only stand for clusters of that size.
+            if let Some(settings) = first_settings
+                && sizes.len() * databases.len() == 1
+                && !real.system.under_load.probes.is_empty()
+            {
+                settings.set_up(&mut maker.file)?;
                 probes = maker.probes()?;
+                drop_uncalibrated_models(&mut rows, &probes);
             }
         }
         // How far this machine is from the other data centres, and these from each other, would be a guess.

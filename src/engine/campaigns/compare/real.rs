@@ -1,6 +1,7 @@
 //! Runs on a real system. Its cluster stays up from one run to the next, as long as the configurations can share it, and
 //! each run has keys of its own.
 
+use std::io;
 use std::path::Path;
 
 use quorate_checker::Cancel;
@@ -9,6 +10,7 @@ use super::plan::Trial;
 use super::sample::{Bottleneck, Sample};
 use super::{Benchmark, Row, Scenario};
 use crate::databases::live::RealCluster;
+use crate::databases::live::facts::Scope;
 use crate::model::nemesis::Fault;
 use crate::model::protocol::{Key, NodeId};
 use crate::runs::run::{Faults, Load, RunError, offer};
@@ -66,6 +68,8 @@ fn can_share(one: &Row, other: &Row) -> bool {
         && one.build == other.build
         && one.workload.name == other.workload.name
         && own.spec().replicas == others.spec().replicas
+        && own.has_same_server_settings(others)
+        && own.settings_in(Scope::TestData) == others.settings_in(Scope::TestData)
         && (own == others || has_same_nodes || own.system.under_load.shares_cluster)
 }
 
@@ -76,6 +80,53 @@ impl<'b> BenchmarkCluster<'b> {
             RunPaths { cancel, ..RunPaths::new(program.to_owned(), scratch.join("cluster")) };
         let threads = plan.threads.unwrap_or(1);
         Self { plan, place, running: None, threads, victims: Vec::new(), unconfirmed: Vec::new() }
+    }
+
+    /// Fails if a row needs other settings than a cluster that already runs has, so that no row is measured in vain.
+    pub(super) fn check_settings(&self) -> Result<(), LiveError> {
+        for existing in self.plan.rows.iter().filter_map(|row| row.workload.existing()) {
+            Testbed::check_settings(&self.place, existing)?;
+        }
+        Ok(())
+    }
+
+    /// The first row that can have the same cluster as this one.
+    pub(super) fn first_sharing(&self, row: usize) -> usize {
+        (0..row).find(|other| can_share(self.plan.row(*other), self.plan.row(row))).unwrap_or(row)
+    }
+
+    /// Runs a trial whose figures count. A new JVM is slow, so on one the trial first runs unmeasured. Otherwise a row
+    /// would look faster for following another row on the same cluster.
+    pub(super) fn measure(&mut self, trial: Trial<'b>) -> Result<Option<Sample>, RunError> {
+        let starts_jvm = system(trial.row).system.java.is_some()
+            && !trial.row.workload.target.is_existing()
+            && !self.can_serve(trial.row);
+        if starts_jvm {
+            let warm_up = self.run_once(trial)?;
+            // A violation counts even there.
+            if warm_up.as_ref().is_none_or(|sample| sample.history.is_some()) {
+                return Ok(warm_up);
+            }
+        }
+        self.run(trial)
+    }
+
+    fn can_serve(&self, row: &Row) -> bool {
+        self.running
+            .as_ref()
+            .is_some_and(|running| can_share(running.row, row) && running.next_key < LAST_KEY)
+    }
+
+    /// A run goes on without a setting that its version lacks, but rows that are named after settings must not.
+    fn check_version(&self, row: &Row) -> Result<(), LiveError> {
+        let real = system(row);
+        let is_swept =
+            self.plan.rows.iter().any(|other| !system(other).has_same_server_settings(real));
+        if is_swept && real.spec.observed.has_all_settings.get() == Some(&false) {
+            let problem = "this version lacks a setting of the rows; expected another version";
+            return Err(LiveError::SetUp { what: "the cluster", error: io::Error::other(problem) });
+        }
+        Ok(())
     }
 
     /// Runs a trial, again with more threads if the clients were too slow. Returns `None` if it was cancelled.
@@ -126,9 +177,7 @@ impl<'b> BenchmarkCluster<'b> {
 
     /// A cluster for this configuration, in this condition.
     fn prepare(&mut self, row: &'b Row, scenario: Scenario) -> Result<&mut Running<'b>, LiveError> {
-        let fits =
-            |running: &Running<'_>| can_share(running.row, row) && running.next_key < LAST_KEY;
-        let is_kept = self.running.as_ref().is_some_and(fits);
+        let is_kept = self.can_serve(row);
         if self.running.as_ref().is_some_and(|running| !is_kept || running.scenario != scenario) {
             self.heal()?;
         }
@@ -137,6 +186,7 @@ impl<'b> BenchmarkCluster<'b> {
             Some(running) => running,
             None => {
                 let testbed = Testbed::start(&self.place, workload.for_world(WorldKind::Netns))?;
+                self.check_version(row)?;
                 Running {
                     testbed,
                     faults: Faults::default(),

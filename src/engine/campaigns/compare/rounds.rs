@@ -12,6 +12,7 @@ use super::sample::Sample;
 use super::{Backend, Benchmark, Point, Rates, Results, Row, Scenario};
 use crate::runs::run::RunError;
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::worlds::WorldError;
 
 /// Minimum number of rounds for a meaningful confidence interval.
@@ -98,6 +99,9 @@ impl Rounds<'_, '_> {
     /// Returns false if it was stopped.
     fn all(&mut self) -> Result<bool, RunError> {
         let plan = self.plan;
+        if let Some(real) = &self.real {
+            real.check_settings().map_err(WorldError::from)?;
+        }
         // A real cluster is in one condition at a time.
         let together = if self.real.is_some() { 1 } else { plan.scenarios.len().max(1) };
         let probe = |place: usize| {
@@ -142,6 +146,10 @@ impl Rounds<'_, '_> {
             for part in 0..parts {
                 let mut places: Vec<usize> =
                     (0..points.len()).filter(|place| part < runs[*place]).collect();
+                // Rows that share a cluster follow each other, so that it starts once in a round.
+                if let Some(real) = &self.real {
+                    places.stable_sort_by_key(|place| real.first_sharing(points[*place].row));
+                }
                 if round.is_multiple_of(2) {
                     places.reverse();
                 }
@@ -203,7 +211,8 @@ impl Rounds<'_, '_> {
         {
             samples.push(match (trial(places[samples.len()]), real.as_mut()) {
                 (None, _) => Ok(None),
-                (Some(trial), Some(real)) => real.run(trial),
+                (Some(trial), Some(real)) if round == 0 => real.run(trial),
+                (Some(trial), Some(real)) => real.measure(trial),
                 (Some(trial), None) => own(trial),
             });
         }

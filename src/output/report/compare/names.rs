@@ -55,6 +55,10 @@ impl ComparisonReport<'_> {
             facts.extend(discovered.merged.notes.iter().map(|note| ("note", note.clone())));
             facts.retain(|(_, text)| !text.is_empty());
         }
+        for row in self.plan.rows.iter().chain(&self.plan.probes) {
+            let note = row.workload.real().and_then(RealCluster::unconfirmed_settings);
+            facts.extend(note.map(|note| ("note", note)).filter(|fact| !facts.contains(fact)));
+        }
         facts.push(("load", self.load(row)));
         facts.push(("method", self.method()));
         facts.extend(self.results.nodes.filter(|_| self.is_predicted()).map(|nodes| {
