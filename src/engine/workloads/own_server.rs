@@ -5,6 +5,7 @@ mod http;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod unused;
 
 use std::sync::Arc;
 
@@ -24,6 +25,7 @@ use crate::databases::{Access, own};
 use crate::model::nemesis::{Cause, FaultKind, Moment, Trigger};
 use crate::model::protocol::named;
 use crate::model::protocol::promise::Condition;
+use crate::support::text::warn_once;
 use crate::support::toml_text::TomlText as _;
 use crate::support::wording::list;
 
@@ -174,6 +176,9 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     spec.server = Some(Arc::new(server));
     let mut real = RealCluster { system, modes, spec: Arc::new(spec) };
     real.choose(chosen);
+    for warning in unused::warnings(&real) {
+        warn_once(&warning);
+    }
     Ok(Some(real))
 }
 

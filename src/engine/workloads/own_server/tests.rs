@@ -18,6 +18,27 @@ fn server(fields: &str) -> Result<RunSpec, String> {
 }
 
 #[test]
+fn a_setting_that_reaches_nothing_is_named() {
+    let warnings = |fields: &str| {
+        let workload = server(&format!("settings = {{ r = [2, 1] }}\n{fields}")).unwrap();
+        unused::warnings(workload.real().unwrap()).concat()
+    };
+    let per_request = |fields: &str| warnings(&format!("per_request = [\"r\"]\n{fields}"));
+    assert!(per_request(HTTP).contains("`r` has no effect: it is per request"));
+    assert!(per_request("protocol = \"redis\"").contains("it is per request"));
+    assert!(warnings(HTTP).contains("unless your program reads"));
+    assert_eq!(per_request(&HTTP.replace("GET /$KEY", "GET /$KEY?r=${QUORATE_R}")), "");
+    assert_eq!(warnings(&format!("{HTTP}\nready = \"check $QUORATE_R\"")), "");
+
+    let script = tempfile::NamedTempFile::new().unwrap();
+    let client = format!("client = \"python3 {}\"", script.path().display());
+    std::fs::write(&script, "environ['QUORATE_RETRIES']").unwrap();
+    assert!(per_request(&client).contains("unless your program reads"));
+    std::fs::write(&script, "environ['QUORATE_R']").unwrap();
+    assert_eq!(per_request(&client), "");
+}
+
+#[test]
 fn every_fault_of_a_built_in_system_is_accepted_with_its_field() {
     let all = "client = \"c\"\nleader = \"l\"\njoin = \"j\"\nleave = \"l\"\nupgrade = \"u\"\ncompact = \"c\"\n\
                defragment = \"d\"\nsnapshot = \"s\"\ntransfer_leadership = \"t\"\nfiles = [\"*.db\"]\n\
