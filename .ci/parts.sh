@@ -129,6 +129,9 @@ step_connect() {
     else
         install_systems cassandra galera kafka nats redis zookeeper
     fi
+    if [[ $1 = settings ]]; then
+        install_systems etcd mongodb postgresql
+    fi
     run_connect "tests/connect/test_$1.py"
 }
 
