@@ -35,7 +35,8 @@ fn answer(judged: &Judged) -> (String, u8) {
 fn each_judgement_has_its_headline() {
     let strict = judged(STRICT, 1);
     assert_eq!((strict.verdict, strict.judgement), (Verdict::Valid, Judgement::Kept));
-    let headline = "✓ Linearizable, as R + W > N guarantees; no faults were injected";
+    let headline =
+        "✓ Linearizable, as R + W > N with write-back guarantees; no faults were injected";
     assert_eq!(answer(&strict), (headline.to_owned(), 0));
 
     let loose = judged(LOOSE, 1);

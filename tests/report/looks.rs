@@ -39,7 +39,10 @@ fn a_valid_report_starts_with_the_guarantee() {
         let page = (page.valid(), page);
         pictures(browser, &page.0, "valid");
         let heading = browser.text("h1");
-        assert!(heading.contains("Linearizable, as R + W > N guarantees"), "{heading}");
+        assert!(
+            heading.contains("Linearizable, as R + W > N with write-back guarantees"),
+            "{heading}"
+        );
         assert!(browser.text(".facts").contains("R + W = 2 + 2 = 4 > N = 3"));
         assert_eq!(browser.value("document.querySelector('#counterexample')"), json!(null));
         assert_eq!(browser.value("document.querySelectorAll('.plot svg').length"), json!(7));

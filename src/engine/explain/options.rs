@@ -61,7 +61,7 @@ impl Options {
         )?;
         if !deployment.system.is_empty() {
             let of_files = System::find(&deployment.system, None)?;
-            if !Database::has_both(of_files, system) {
+            if of_files.name != system.name && !Database::has_both(of_files, system) {
                 let (found, expected) = (of_files.name, system.name);
                 return Err(format!("the files are those of {found}, not of {expected}"));
             }

@@ -6,6 +6,7 @@ use quorate_engine::cluster::Replication;
 use quorate_engine::databases::settings::{DatabaseSetting, DatabaseSettings, System};
 use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, live};
 use quorate_engine::model::promise::Hazards;
+use quorate_engine::model::uses::Method;
 use serde::Deserialize;
 
 use super::page::{Page, code, codes};
@@ -31,7 +32,9 @@ fn configurations<'a>(
     for setting in system.settings {
         let mut longer = Vec::new();
         for (changes, values) in all {
-            for value in setting.values(REPLICAS) {
+            let usual = setting.default_for(REPLICAS);
+            let unlisted = setting.values(REPLICAS).all(|value| value != usual).then_some(usual);
+            for value in unlisted.into_iter().chain(setting.values(REPLICAS)) {
                 let changes = changes + usize::from(value != setting.default_for(REPLICAS));
                 longer.extend(
                     (changes <= 2).then(|| (changes, [values.clone(), vec![value]].concat())),
@@ -87,6 +90,12 @@ fn add_model(page: &mut Page, system: &'static System, rule: &Rule) {
         text += &format!(" With settings such as {}, it uses `{name}`.", options(choices[0]));
     }
     page.text(&text);
+    let omissions = all.iter().flat_map(|choice| {
+        choice.omissions(Method::Simulation).into_iter().map(move |omission| (omission.why, choice))
+    });
+    let rows =
+        grouped(omissions).into_iter().map(|(why, choices)| [options(choices[0]), why.to_owned()]);
+    page.table(["Not modelled, for example", "What happens instead"], rows);
 
     let assumptions = all.iter().flat_map(|choice| {
         let own = choice.assumptions(Hazards::default()).into_iter();

@@ -51,7 +51,7 @@ fn places(kind: &FaultKind) -> String {
     let in_program = |nodes| has(nodes) && kind.part != Part::Clocks;
     let all = [
         (has(NodeKind::Embedded), "built-in protocols"),
-        (has(NodeKind::SimulatedStore) && !has(NodeKind::Embedded), "simulated `lww`"),
+        (has(NodeKind::SimulatedStore) && !has(NodeKind::Embedded), "simulated quorum stores"),
         (in_program(NodeKind::HttpProgram), "HTTP programs"),
         (in_program(NodeKind::MaelstromProgram), "Maelstrom programs"),
         (!with.is_empty(), systems.as_str()),

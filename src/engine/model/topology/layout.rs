@@ -51,12 +51,15 @@ impl Layout<'_> {
     /// The regions whose clients count, if all may be in one.
     pub(super) fn regions_of(&self, clients_in: Option<&str>) -> Vec<String> {
         let regions = self.client_regions();
-        // Clients in a region without replicas have a rule of their own at a local level.
-        let is_known = |name: &str| self.topology.nodes.iter().any(|node| node.region == name);
-        let has_own_rule = |name: &&str| {
-            !regions[0].is_empty() || is_known(name) && self.sample(name) != self.sample("")
-        };
-        clients_in.filter(has_own_rule).map_or(regions, |only| vec![only.to_owned()])
+        clients_in
+            .filter(|region| self.has_own_rule(region, &regions))
+            .map_or(regions, |only| vec![only.to_owned()])
+    }
+
+    /// Whether it matters that clients are in this region. At a local level, that also holds of a region without replicas.
+    pub(super) fn has_own_rule(&self, region: &str, client_regions: &[String]) -> bool {
+        let is_known = self.topology.nodes.iter().any(|node| node.region == region);
+        !client_regions[0].is_empty() || is_known && self.sample(region) != self.sample("")
     }
 
     /// The regions whose clients have rules of their own; only an empty name if all have the same.

@@ -270,7 +270,7 @@ impl Layout<'_> {
         let audience =
             |region: String| Audience { index: &index, rules: index.rules(&sets, &region), region };
         let mut regions = self.client_regions();
-        let only = clients_in.filter(|_| !regions[0].is_empty());
+        let only = clients_in.filter(|region| self.has_own_rule(region, &regions));
         regions.retain(|region| Some(region.as_str()) != only);
         let mut audiences: Vec<Audience<'_>> = regions.into_iter().map(audience).collect();
         let elsewhere =
