@@ -240,6 +240,12 @@ step_units() {
     QUORATE_MATRIX=each run_tests night "kind(lib)${1:+ & test($1)}"
 }
 
+# Many more of the questions that `cargo test` puts to every command.
+step_questions() {
+    step_build
+    QUORATE_QUESTIONS=50 run_tests night 'binary(=quick) & test(one_question::)'
+}
+
 step_checker() {
     step_build
     run_tests night "package(=quorate-checker) & kind(test)${1:+ & binary($1)}"

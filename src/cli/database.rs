@@ -64,7 +64,7 @@ pub(super) struct DatabaseArgs {
     only: Vec<String>,
     /// Number of racks in each region, or their names. Nodes take turns among them.
     #[arg(long, value_name = "RACKS", value_delimiter = ',')]
-    racks: Vec<String>,
+    pub(super) racks: Vec<String>,
     /// Nodes that fail together, such as east=n1,n2,n3; may be repeated.
     #[arg(long, value_name = "NAME=NODES")]
     pub(super) zone: Vec<String>,
@@ -241,6 +241,25 @@ impl DatabaseArgs {
         };
         let set = config.settings.iter().filter(is_kept).chain(&self.set).cloned().collect();
         Self { rf: self.rf.clone().or(Some(config.replicas.clone())), set, ..self.clone() }
+    }
+
+    /// These options, with the racks of a workload's table `[like]` unless they have their own.
+    pub(super) fn with_racks_of(mut self, file: &File) -> Self {
+        if self.racks.is_empty() && self.zone.is_empty() {
+            self.racks = file.racks().to_vec();
+        }
+        self
+    }
+
+    /// The first option that the table `[like]` has no field for.
+    pub(super) fn beyond_workloads(&self) -> Option<&'static str> {
+        let all = [
+            ("--zone", &self.zone),
+            ("--node", &self.node),
+            ("--controllers", &self.controllers),
+            ("--down", &self.down),
+        ];
+        all.into_iter().find(|(_, values)| !values.is_empty()).map(|(name, _)| name)
     }
 
     /// The first option that is about one cluster.

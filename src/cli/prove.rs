@@ -193,7 +193,12 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
     let required = args.tolerance.stated(args.consistency);
     let (asked, cluster) = &args.resolve(required.is_some())?;
     let question = args.question(asked)?;
-    let test = Test { workload: asked, cluster: cluster.as_ref(), required: required.as_ref() };
+    let test = Test {
+        workload: asked,
+        cluster: cluster.as_ref(),
+        required: required.as_ref(),
+        clients_in: None,
+    };
     if let Some(exit) = test.report_obstacle("prove", &args.ci, args.output)? {
         return Ok(exit);
     }
@@ -274,11 +279,13 @@ fn as_text(
     let promise = question.promise();
     let mut text = wrap(&headline.to_string(), 0, 2);
     text += &format!("\n{}: {}\n\n", workload.name, configuration(&workload.config));
+    let scope =
+        if asked.promise().condition < promise.condition { " within these bounds" } else { "" };
     entry(&mut text, "bounds", &args.within(question));
     entry(
         &mut text,
         "guaranteed",
-        &format!("{}, because {}", promise.condition.name(), promise.because),
+        &format!("{}{scope}, because {}", promise.condition.name(), promise.because),
     );
     let counts = [
         counted(proof.states, "state"),

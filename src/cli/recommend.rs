@@ -104,7 +104,7 @@ impl RecommendArgs {
         let deployment = subject.deployment()?;
         let question = self.requirements.question(&deployment, subject.question)?;
         if let Some(omission) = question.omissions().first() {
-            bail!("{omission}; expected other faults in --nemesis");
+            bail!("{omission}; expected a question without it");
         }
         Ok((deployment, question))
     }
@@ -201,6 +201,10 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         notes.extend(choice.store_in_words().map(|store| format!("This is for {store}.")));
         notes.extend(choice.unusual_defaults(&dataset.settings).map(str::to_owned));
     }
+    // The table only has the number of failed nodes, which does not say why a rack or a runbook stops operations.
+    let has_other_causes = question.has_runbook() || theory.zones.contains(&Domain::Rack);
+    let unmet = answer.iter().filter(|_| has_other_causes).flat_map(|answer| theory.unmet(answer));
+    notes.extend(unmet.map(|unmet| format!("With the nearest settings, {}.", unmet.why)));
     notes.extend(fixed.filter(|_| is_unmet));
     let background = Background {
         model: theory.model(),

@@ -200,7 +200,12 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if args.target.dry_run {
         return plan(&workload);
     }
-    let test = Test { workload: &workload, cluster: cluster.as_ref(), required: required.as_ref() };
+    let test = Test {
+        workload: &workload,
+        cluster: cluster.as_ref(),
+        required: required.as_ref(),
+        clients_in: args.target.clients_in.as_deref(),
+    };
     if let Some(exit) = test.report_obstacle("run", &args.ci, args.output)? {
         return Ok(exit);
     }

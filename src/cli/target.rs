@@ -75,6 +75,9 @@ pub(super) struct TargetArgs {
     condition: Option<String>,
     #[command(flatten)]
     tolerance: ToleranceArgs,
+    /// The data centre whose clients the requirements are for. The run has clients everywhere.
+    #[arg(long, value_name = "NAME")]
+    pub(super) clients_in: Option<String>,
     /// Simulate a database: cassandra, riak, etcd, redis, kafka, …, or a file with [server.quorums]; an unknown name lists all.
     #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["protocol", "r", "w"])]
     like: Option<String>,
@@ -238,10 +241,16 @@ impl TargetArgs {
         // Alone, this asks the run for a counterexample, and scripts rely on that run.
         if model == Some(RequiredModel::Condition(Condition::Linearizable))
             && !self.tolerance.is_any()
+            && self.clients_in.is_none()
         {
             return Ok((None, Some("linearizable".to_owned())));
         }
         let required = self.tolerance.stated(model);
+        if required.is_none() && self.clients_in.is_some() {
+            bail!(
+                "--clients-in says whom requirements are for; expected --consistency or --failures as well"
+            );
+        }
         let expect = required.as_ref().map(|_| "promise".to_owned());
         Ok((required, expect))
     }

@@ -284,6 +284,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
             workload: &resolved.workload,
             cluster: resolved.cluster.as_ref(),
             required: resolved.required.as_ref(),
+            clients_in: args.target.clients_in.as_deref(),
         };
         if !args.target.dry_run
             && let Some(exit) =

@@ -226,7 +226,7 @@ fn invalid_faults() {
     refused(
         "[[nemesis]]\nfault = \"earthquake\"\n",
         &expect![[
-            r#"quorate: bad.toml:2: field `nemesis.fault`: found "earthquake"; expected partition, crash, wipe, pause, slow-links, clock-skew, slow-disks or full-disks"#
+            r#"quorate: bad.toml:2: field `nemesis.fault`: found "earthquake"; expected partition, crash, wipe, pause, slow-links, clock-skew, slow-disks, full-disks, compact, remove-member, repair, replace, empty-restart, restore, replication-factor or read-at-all"#
         ]],
     );
     refused(
@@ -280,7 +280,7 @@ fn invalid_faults() {
     refused_options(
         "--nemesis earthquake",
         &expect![[
-            r#"quorate: --nemesis: found "earthquake"; expected partition, crash, wipe, pause, slow-links, clock-skew, slow-disks or full-disks"#
+            r#"quorate: --nemesis: found "earthquake"; expected partition, crash, wipe, pause, slow-links, clock-skew, slow-disks, full-disks, compact, remove-member, repair, replace, empty-restart, restore, replication-factor or read-at-all"#
         ]],
     );
 }
@@ -302,7 +302,7 @@ fn invalid_workload_files() {
     refused(
         "[cluster]\nquorum = 2\n",
         &expect![
-            "quorate: bad.toml:2: unknown field `quorum`, expected one of `protocol`, `nodes`, `start_timeout`, `data_centres`, `r`, `w`, `quorum_system`, `read_quorums`, `write_quorums`, `write_back`, `read_repair`, `anti_entropy`, `contact`, `digests`, `byzantine`, `byzantine_replies`, `witnesses`, `missing_value`, `query`, `durability`, `mutant`, `read_level`, `write_level`, `write_back_on`, `timestamps`, `gc_grace`, `manual_repair`, `replicas`, `pr`, `pw`, `plain_writes`, `batching`, `empty_reads`, `members`, `new_members`, `change`, `change_after`, `reads`, `acks`, `min_insync`, `election`"
+            "quorate: bad.toml:2: unknown field `quorum`, expected one of `protocol`, `nodes`, `start_timeout`, `data_centres`, `r`, `w`, `quorum_system`, `read_quorums`, `write_quorums`, `write_back`, `read_repair`, `anti_entropy`, `contact`, `digests`, `byzantine`, `byzantine_replies`, `witnesses`, `missing_value`, `query`, `durability`, `mutant`, `read_level`, `write_level`, `write_back_on`, `timestamps`, `gc_grace`, `manual_repair`, `r_scale`, `w_scale`, `replicas`, `pr`, `pw`, `plain_writes`, `batching`, `empty_reads`, `members`, `new_members`, `change`, `change_after`, `reads`, `acks`, `min_insync`, `election`"
         ],
     );
     refused(

@@ -222,7 +222,7 @@ fn what_does_not_apply_is_refused() {
         ("ceph --rf 3 --set size=4", "conflicts"),
         ("ceph --nodes 8 --set k=4 --set m=2 --change k=3 --change m=3", "fixed"),
         ("nats --rf 7", "at most 5"),
-        ("--n 3 --r 2 --w 2 --failures 1", "about a database"),
+        ("--search 3 --failures 1", "--search finds quorums"),
     ] {
         let errors = Shell::new().quorate(&format!("explain {arguments}")).ends(254).err;
         assert!(

@@ -27,6 +27,10 @@ fn quorums_that_do_not_intersect() {
         &expect![[r#"
             A read can miss the last write; survives any 3 failed nodes
 
+            guaranteed   nothing, because R + W = 2 + 2 = 4 <= N = 5.
+                         This is for a store with version counters, write-back, strict
+                         quorums and no repair. There, each operation needs both quorums.
+
             N = 5, R = 2, W = 2
 
                                        reads                   writes
@@ -240,12 +244,6 @@ fn invalid_quorum_systems_are_rejected() {
     "#]],
     );
     check_refused(
-        "--n 3 --r 2",
-        &expect![[r#"
-        quorate: W is not given; expected --w, or --f
-    "#]],
-    );
-    check_refused(
         "--n 0 --r 1 --w 1",
         &expect![[r#"
             quorate: N = 0; expected 1 or more
@@ -422,7 +420,7 @@ fn inapplicable_options_are_rejected_with_an_alternative() {
         ("cassandra --reads a", "expected --read LEVEL"),
         ("cassandra --n 5 --rf 3", "--n conflicts with --rf 3; expected one of the two"),
         ("kafka --capacity 10", "expected --quorums, such as majority:3"),
-        ("--rf 5", "settings of a database; expected its name"),
+        ("--min-insync 2", "setting of a database; expected --like"),
         ("--nodes a,b", "expected a number, or --reads as well"),
         ("etcd --write quorum", "settings: --read: serializable or linearizable"),
     ] {

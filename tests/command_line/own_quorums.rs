@@ -44,7 +44,7 @@ fn drawn_descriptions_guarantee_what_their_quorums_do_and_their_models_keep_it()
         let versions = *["timestamps", "counters", "vector-clocks"].choose(&mut rng).unwrap();
         let fast = rng.random_range(1..=n);
         let text = format!(
-            "[server]\nstart = 'x'\nport = 1\nclient = 'c'\n\
+            "[server]\nstart = 'x $QUORATE_LEVEL $QUORATE_MODE $QUORATE_CACHE'\nport = 1\nclient = 'c'\n\
              settings = {{ level = ['QUORUM', 'ONE', 2], mode = ['safe', 'fast'], cache = [1, 2] }}\n\
              [server.quorums]\nn = {n}\nr = 'level'\nw.mode = {{ safe = 'majority', fast = {fast} }}\nversions = '{versions}'\n\
              write_back = {writes_back}\nsloppy = {is_sloppy}\nanti_entropy = {converges}"

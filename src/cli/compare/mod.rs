@@ -90,7 +90,7 @@ const ROUNDS: [u32; 2] = [20, 5];
 #[command(after_help = EXAMPLES, mut_arg("rf", |single| single.long("replication-factor").hide(true)))]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub(super) struct CompareArgs {
-    /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply. Its faults only count for requirements.
+    /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply. Its faults are assumed, but not injected.
     /// Several workloads of real stores are measured side by side.
     #[arg(value_name = "DATABASE|WORKLOAD")]
     workload: Vec<PathBuf>,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Error, Result};
+use anyhow::{Error, Result, bail};
 use quorate_engine::campaigns::compare::{NodeModel, Row};
 use quorate_engine::campaigns::ranking::Safety;
 use quorate_engine::cluster::Deployment;
@@ -112,7 +112,7 @@ impl CompareArgs {
                 .with_levels([named.r.take(), named.w.take()].map(|sizes| Some(sizes?.levels())));
             config
         };
-        named.database = named.database.after(&config);
+        named.database = named.database.after(&config).with_racks_of(file);
         named.database.rf.take_if(|_| self.factors.is_some() || !self.n.is_empty());
         named.like = Some(config.system);
         Some(named)
@@ -120,9 +120,11 @@ impl CompareArgs {
 
     /// The conditions replace the faults of a workload, but requirements must hold under those, too.
     fn question(&self, base: &File) -> Result<Question> {
-        let has_faults = base.has_faults() && self.safety.is_any();
-        let mut question =
-            if has_faults { Question::of(&base.to_simulated_spec()?) } else { Question::default() };
+        let mut question = if base.has_faults() {
+            Question::of(&base.to_simulated_spec()?)
+        } else {
+            Question::default()
+        };
         question.clients_in.clone_from(&self.load.clients_in);
         Ok(question)
     }
@@ -179,8 +181,10 @@ impl CompareArgs {
                 reject_unsupported(&workload, WorldKind::Processes)?;
             }
             let size = workload.database.as_ref().map(|database| database.choice().size());
+            let is_for_reference =
+                has_database && !has_protocols && deployment.is_none() && !before_0_2();
             let deployment = deployment.map_or_else(|| deployment_of(&workload), Ok)?;
-            let row = Row { size, ..Row::new(workload, zones) }
+            let row = Row { size, is_for_reference, ..Row::new(workload, zones) }
                 .explained(&deployment, &question)
                 .map_err(Error::msg)?;
             if self.is_paced() { Ok(row) } else { self.load.finish(&base, row) }
@@ -222,6 +226,15 @@ impl CompareArgs {
             return Ok((self.databases(base, &[])?, true));
         }
         match self.databases(base, &self.n) {
+            // Requirements are about the database, so no protocol can stand in for it.
+            Ok(databases)
+                if self.safety.is_any() && self.n.len() > 1 && !databases.differ_in_size() =>
+            {
+                bail!(
+                    "--nodes: the simulator only has the replicas of one key; expected one number, or a list in --rf"
+                )
+            }
+            Err(error) if self.safety.is_any() => return Err(error),
             Ok(databases) if self.n.len() < 2 || databases.differ_in_size() => {
                 return Ok((databases, false));
             }

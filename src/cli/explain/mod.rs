@@ -11,6 +11,7 @@ use quorate_engine::cluster::Deployment;
 use quorate_engine::compat::release::before_0_2;
 use quorate_engine::databases::settings::DatabaseConfig;
 use quorate_engine::explain::{Options, Question};
+use quorate_engine::model::nemesis::{FaultKind, NodeKind};
 use quorate_engine::model::promise::weaknesses;
 use quorate_engine::model::protocol::{Configuration, Protocol};
 use quorate_engine::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
@@ -208,11 +209,7 @@ fn show_quorums(args: &ExplainArgs) -> Result<Exit> {
         let mut text = quorum_headline(explanation);
         if let Some(workload) = &plain {
             let promise = workload.promise();
-            let store = workload
-                .database
-                .as_ref()
-                .and_then(|database| database.choice().store_in_words())
-                .unwrap_or_default();
+            let store = workload.store_in_words().unwrap_or_default();
             entry(
                 &mut text,
                 "guaranteed",
@@ -256,7 +253,14 @@ fn of_model(
         None => {
             let mut file = File::default();
             file.like(config)?;
-            let faults = args.nemesis.iter().flatten().filter(|fault| *fault != "none");
+            // The answer has the events of a store's life, which not every model can have.
+            let is_event = |name: &str| {
+                FaultKind::KINDS.iter().any(|kind| {
+                    kind.name == name && kind.unsupported_by(NodeKind::Embedded).is_some()
+                })
+            };
+            let faults =
+                args.nemesis.iter().flatten().filter(|fault| *fault != "none" && !is_event(fault));
             file.apply_overrides(Overrides {
                 nemesis: Some(faults.cloned().collect()),
                 ..Overrides::default()

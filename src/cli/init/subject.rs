@@ -111,12 +111,18 @@ impl InitArgs {
         }
         let is_stand_in = !database.is_named(self.system.as_deref());
         let config_of = |system| weakest(&database.deployment(system, self.nodes.clone())?);
-        // R and W without a product are plain quorums. Earlier releases take the names of levels for those of the example.
+        // N, R and W without a product are plain quorums. Cassandra's own levels and settings apply to the example.
         let is_number = |level: &Option<String>| {
             level.as_ref().is_some_and(|level| level.parse::<u16>().is_ok())
         };
         let config = config_of(self.system.as_deref().or(is_stand_in.then_some(STAND_IN)));
-        let is_plain = config.is_err() || is_number(&database.read) || is_number(&database.write);
+        let has_only_sizes = !self.nodes.is_empty()
+            && database.rf.is_none()
+            && config_of(Some(PLAIN_QUORUMS)).is_ok();
+        let is_plain = has_only_sizes
+            || config.is_err()
+            || is_number(&database.read)
+            || is_number(&database.write);
         if is_stand_in && is_plain && database.plain_quorums(&File::default()).is_some() {
             return Ok(Subject::Simulated {
                 config: config_of(Some(PLAIN_QUORUMS))?,

@@ -70,7 +70,7 @@ fn quoted(text: impl Display) -> Value {
     format!("{text}").into()
 }
 
-fn simulated(config: &DatabaseConfig, origin: Option<&str>) -> Result<String> {
+fn simulated(config: &DatabaseConfig, origin: Option<&str>, args: &InitArgs) -> Result<String> {
     let choice = config.choice().map_err(Error::msg)?;
     let mut text = "\n# The database is simulated, so nothing needs to be installed.\n".to_owned();
     if let Some(origin) = origin.map(escape::line) {
@@ -85,6 +85,12 @@ fn simulated(config: &DatabaseConfig, origin: Option<&str>) -> Result<String> {
         "rf = {}   # the number of replicas, or \"dc1=3,dc2=3\"",
         quoted(&config.replicas)
     )?;
+    for (name, values) in [("nodes", &args.nodes), ("racks", &args.database.racks)] {
+        text += &field(name, Some(values.join(",")).filter(|list| !list.is_empty()));
+    }
+    if let Some(option) = args.database.beyond_workloads() {
+        tracing::warn!("a workload has no field for {option}; repeat that option in each command");
+    }
     text += if choice.values.is_empty() { "" } else { "\n[like.settings]\n" };
     for (setting, value) in choice.system.settings.iter().zip(&choice.values) {
         // A default that is written down would no longer follow the other settings.
@@ -170,7 +176,7 @@ pub(super) fn text(subject: &Subject, args: &InitArgs) -> Result<String> {
         Subject::Simulated { config, origin, .. } => {
             return Ok(format!(
                 "{HEAD}expect = \"promise\"\n{}",
-                simulated(config, origin.as_deref())?
+                simulated(config, origin.as_deref(), args)?
             ));
         }
         Subject::Installed(name) => installed(name, args)?,

@@ -79,12 +79,18 @@ impl DatabaseArgs {
             return sizes.add_to(self)?.options(like, sizes.nodes.clone()).map(Some);
         }
         if let Some(config) = file.database().cloned() {
+            let database = sizes.add_to(self)?.after(&config).with_racks_of(file);
             let nodes = if sizes.nodes.is_empty() { file.node_counts() } else { &sizes.nodes };
-            return sizes
-                .add_to(self)?
-                .after(&config)
-                .options(Some(&config.system), nodes.clone())
-                .map(Some);
+            return database.options(Some(&config.system), nodes.clone()).map(Some);
+        }
+        if let (Some(n), Some(_), []) = (sizes.replicas, &self.rf, &sizes.nodes[..]) {
+            // Beside --rf, `--n` can only count the nodes, as it does in the other commands.
+            return self.describe(
+                like,
+                &Sizes { nodes: vec![n.to_string()], replicas: None, ..sizes.clone() },
+                file,
+                true,
+            );
         }
         let of_protocol = sizes.overrides();
         let is_needed = prefers_database || self.is_any() || of_protocol.is_err();
@@ -104,7 +110,7 @@ impl DatabaseArgs {
     }
 
     /// Gives a workload the simulated cluster of these options, and warns of what that leaves out. Returns the whole
-    /// cluster if it is that of a database.
+    /// cluster if the workload may only have a part of it.
     pub(super) fn simulate(
         &self,
         like: Option<&str>,
@@ -112,7 +118,13 @@ impl DatabaseArgs {
         file: &mut File,
     ) -> Result<Option<Options>> {
         let Some(options) = self.describe(like, sizes, file, !self.zone.is_empty())? else {
-            return self.set_fields(file)?.refuse().map(|()| None);
+            let Some(place) = self.set_fields(file)?.given() else { return Ok(None) };
+            warn_once(&format!(
+                "the simulation does not model {place}; requirements and `quorate explain` cover it"
+            ));
+            let mut options = Options::of_run(&file.to_simulated_spec()?).context(NO_RULE)?;
+            self.add_places(&mut options);
+            return Ok(Some(options));
         };
         for note in model(&options, file)?.1 {
             warn_once(&note);

@@ -17,11 +17,12 @@ pub(in crate::cli) struct Test<'a> {
     /// The whole cluster, if the workload only has a part of it.
     pub(in crate::cli) cluster: Option<&'a Options>,
     pub(in crate::cli) required: Option<&'a Requirements>,
+    pub(in crate::cli) clients_in: Option<&'a str>,
 }
 
 impl Test<'_> {
     fn obstacle(&self) -> Result<Option<Obstacle>> {
-        if self.required.is_none() && self.workload.database.is_none() {
+        if self.required.is_none() && (self.cluster.is_none() || self.workload.is_real()) {
             return Ok(None);
         }
         let deployment = match self.cluster {
@@ -30,7 +31,8 @@ impl Test<'_> {
             }
             None => deployment_of(self.workload)?,
         };
-        Obstacle::find(self.workload, &deployment, self.required).map_err(Error::msg)
+        Obstacle::find(self.workload, &deployment, self.required, self.clients_in)
+            .map_err(Error::msg)
     }
 
     /// Prints why the test cannot pass, and returns the exit code for that; `None` if it can.

@@ -204,11 +204,13 @@ impl Ended<'_> {
         let Self { args, workload, dir, info, .. } = *self;
         let (timing, caveats) = (&checked.timing, &checked.verdict.caveats);
         let measured = (checked.duration, checked.traffic, timing);
-        let levels = &workload
-            .database
-            .as_ref()
-            .map(|database| database.choice().levels_in_words())
-            .unwrap_or_default();
+        // A workload file says itself which store it has.
+        let store = workload
+            .store_in_words()
+            .filter(|_| args.workload.is_none())
+            .map(|store| format!(" ({store})"));
+        let levels = workload.database.as_ref().map(|database| database.choice().levels_in_words());
+        let levels = &levels.or(store).unwrap_or_default();
         let shown = RunText {
             caveats,
             levels,

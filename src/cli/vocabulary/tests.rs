@@ -144,7 +144,7 @@ fn an_error_leads_to_what_was_meant() {
     for (guess, tip) in [
         ("explain cassandra --acks all", "the settings of Cassandra are --read, --write"),
         ("run --nemessis crash", "did you mean --nemesis?"),
-        ("run etcd --failures 1", "did you mean `quorate explain etcd --failures 1`?"),
+        ("run etcd --change rf=5", "did you mean `quorate explain etcd --change rf=5`?"),
         ("torture etcd --runs 9 --baseline nights", "--archive DIR"),
         ("compare cassandra scylla", "one database"),
         ("check a.edn --proof a.json", "--certificate: Write the proof"),

@@ -125,7 +125,7 @@ fn unanswered(review: &super::Review, question: &Question, asked: &Asked<'_>) ->
     for Omission { what, why, .. } in omissions {
         all.push(Unknown::opaque(
             format!("the requirements hold with {what}, which is not modelled ({why})"),
-            "test that on real nodes",
+            "test that on real nodes, without requirements",
         ));
     }
     all

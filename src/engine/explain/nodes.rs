@@ -3,6 +3,7 @@
 use super::Options;
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Source, Unknown};
+use crate::databases::settings::table::Size;
 use crate::databases::settings::{DatabaseConfig, System};
 use crate::model::topology::{Domain, NODES_MAX, Node, Origin, Role, Topology, some_of};
 
@@ -338,8 +339,10 @@ impl Options {
         if dataset.replicas.is_some() {
             return Ok(());
         }
+        // For plain quorums, N is the number of nodes unless the user says otherwise.
+        let counts_nodes = system.size != Size::ReplicationFactor;
         let usual = usize::from(Replication::default().total());
-        let is_everywhere = system.is_sized_in_nodes() || !self.counts.is_empty();
+        let is_everywhere = counts_nodes || !self.counts.is_empty();
         let count = if is_everywhere { members } else { members.min(usual) };
         let replicas = match &self.counts[..] {
             [first, ..] if first.contains('=') => {
@@ -347,10 +350,9 @@ impl Options {
             }
             _ => Replication::new(count),
         };
-        let hint =
-            if system.is_sized_in_nodes() { "" } else { "; give the number of replicas with --rf" };
+        let hint = if counts_nodes { "" } else { "; give the number of replicas with --rf" };
         let origin = match topology.nodes.first() {
-            _ if !system.is_sized_in_nodes() => Origin::Assumed,
+            _ if !counts_nodes => Origin::Assumed,
             Some(node)
                 if dataset.origins.unmentioned != Origin::Assumed || !self.counts.is_empty() =>
             {

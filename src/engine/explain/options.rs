@@ -80,6 +80,15 @@ impl Options {
             dataset.apply(system, self.replicas.as_ref(), &self.settings).map_err(in_system)?;
         }
         self.arrange(system, &mut deployment)?;
+        if let Ok(config) = deployment.config(&deployment.datasets[0])
+            && let Ok(choice) = config.choice()
+        {
+            deployment.notes.extend(
+                (system.behaviour.overruled)(&choice, &config.settings)
+                    .into_iter()
+                    .map(str::to_owned),
+            );
+        }
         Ok(deployment)
     }
 

@@ -60,7 +60,7 @@ impl Deployment {
         let left_out = [
             ("the other nodes", topology.members("").len() > usize::from(choice.n().max(count))),
             (
-                "which replicas have no node",
+                "the shortage of nodes",
                 choice
                     .counts()
                     .iter()

@@ -52,6 +52,7 @@ impl fmt::Display for Cause {
             Self::Weaker { guaranteed, required } => write!(f, "it guarantees {}, not {required}", guaranteed.name()),
             Self::NeedsPerfectClocks => f.write_str("it is only linearizable with perfect clocks"),
             Self::Breach(breach) => breach.fmt(f),
+            Self::NoGuarantee(Promise { rule: Some(_), because, .. }) => write!(f, "reads can miss an acknowledged write for good, because {because}"),
             Self::NoGuarantee(promise) => f.write_str(&promise.because),
             Self::OlderTimestamp => f.write_str("an acknowledged write is lost if its timestamp is not above that of an earlier write"),
             Self::Promotion(nodes) => write!(f, "a failover after losing {} can lose acknowledged writes", some_of(nodes)),

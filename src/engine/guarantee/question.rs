@@ -48,10 +48,15 @@ impl Question {
         self.workload.as_ref().is_some_and(|workload| workload.runbook().is_some())
     }
 
-    /// The faults that theory does not model.
+    /// The faults and the settings of servers that theory does not model.
     #[doc(hidden)]
     pub fn omissions(&self) -> Vec<Omission> {
-        self.workload.iter().flat_map(|workload| workload.omitted_faults(Method::Theory)).collect()
+        self.workload
+            .iter()
+            .flat_map(|workload| {
+                [workload.omitted_faults(Method::Theory), workload.omitted_settings()].concat()
+            })
+            .collect()
     }
 
     /// Sentences on how the faults were read, and on those that the answer leaves out.
@@ -59,7 +64,7 @@ impl Question {
         let start = self.workload.as_ref().and_then(|workload| workload.start_in_words());
         let clauses = start
             .into_iter()
-            .chain(self.omissions().iter().map(Omission::to_string))
+            .chain(self.omissions().iter().map(|omission| format!("in this answer, {omission}")))
             .collect::<Vec<_>>();
         clauses.iter().map(|clause| crate::support::wording::capitalised(clause) + ".").collect()
     }

@@ -33,6 +33,8 @@ pub struct File {
     pub(super) terms: Option<DatabaseConfig>,
     /// The number of nodes of that system, as in `--nodes`; empty for one for each replica.
     pub(super) node_counts: Vec<String>,
+    /// Its racks, as in `--racks`.
+    pub(super) racks: Vec<String>,
     /// The cluster at its location, with the password that the field `url` lacks.
     pub(super) located: Option<(Existing, Located)>,
     /// The cluster of the URL, once it has been discovered.
@@ -147,6 +149,7 @@ impl File {
             links,
             terms: None,
             node_counts: Vec::new(),
+            racks: Vec::new(),
             located: None,
             discovered: None,
             seed,

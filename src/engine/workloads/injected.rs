@@ -7,7 +7,7 @@ use crate::model::generator::Writers;
 use crate::model::nemesis::{Change, FaultKind};
 use crate::model::promise::Hazards;
 use crate::model::runbook::Runbook;
-use crate::model::uses::{Method, Omission};
+use crate::model::uses::{Bearing, Method, Omission};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
 #[derive(Debug, Clone, Copy)]
@@ -115,6 +115,24 @@ impl RunSpec {
                 method.of(kind.uses()).omission(|| format!("the fault {}", kind.name))
             })
             .collect()
+    }
+
+    /// The settings that go to its servers, and that no rule knows.
+    pub(crate) fn omitted_settings(&self) -> Vec<Omission> {
+        let Some(real) = self.real() else { return Vec::new() };
+        let mut all = Vec::new();
+        for (name, value) in &real.spec().server_settings {
+            if real.system.internals.setting(name).is_none()
+                && real.rule_with(name, value, self.config.n).is_none()
+            {
+                all.push(Omission {
+                    what: format!("server.{name}={value}"),
+                    bearing: Bearing::Safety,
+                    why: "Quorate passes it on without knowing it",
+                });
+            }
+        }
+        all
     }
 
     /// Its settings and faults that a method does not model.

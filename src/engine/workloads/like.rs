@@ -5,7 +5,7 @@ use crate::cluster::Replication;
 use crate::databases::config_in_modes;
 use crate::databases::live::RealCluster;
 use crate::databases::settings::{
-    Assumption, DatabaseConfig, DatabaseSettings, Differences, System, Value,
+    Assumption, DatabaseConfig, DatabaseSettings, Differences, QuorumStore, System, Value,
 };
 use crate::model::nemesis::{FaultKind, Targets};
 use crate::model::promise::{Condition, Hazards, Promise, Survived};
@@ -123,6 +123,15 @@ impl RunSpec {
         Ok(DatabaseSettings { replicas, ..choice.clone() }
             .config()?
             .on_nodes(nodes, choice.scales()))
+    }
+
+    /// Which store its N, R and W stand for; `None` for a product, or a protocol without plain quorums.
+    pub fn store_in_words(&self) -> Option<String> {
+        match &self.database {
+            Some(database) => database.choice().store_in_words(),
+            None if self.is_real() || self.like.is_some() || self.config.read_repair => None,
+            None => QuorumStore::of_protocol(&self.config).map(QuorumStore::in_words),
+        }
     }
 
     /// Whether it simulates a database that keeps acknowledged writes in the memory of its process.

@@ -15,6 +15,7 @@ pub(super) struct LikeTable {
     database: Field<Value>,
     rf: Option<Field<Value>>,
     nodes: Option<Field<Value>>,
+    racks: Option<Value>,
     #[serde(default)]
     settings: toml::Table,
 }
@@ -40,7 +41,7 @@ impl File {
     /// Makes the cluster the model of the database of a table.
     pub(super) fn apply_like_table(
         &mut self,
-        LikeTable { database, rf, nodes, settings }: &LikeTable,
+        LikeTable { database, rf, nodes, racks, settings }: &LikeTable,
     ) -> Result<(), WorkloadError> {
         let is_other_cluster = |name: &str| {
             ["cluster.", "system.", "server.", "maelstrom.", "http."]
@@ -61,6 +62,11 @@ impl File {
         let replicas = size.map(|(name, Field { value, place })| {
             counts(value).parse().map_err(|problem: String| self.source.error(place, name, problem))
         });
+        self.racks = match racks {
+            Some(Value::Array(names)) => names.iter().map(text).collect(),
+            Some(count) => text(count).split(',').map(str::to_owned).collect(),
+            None => Vec::new(),
+        };
         if let Some(nodes) = nodes {
             self.node_counts = counts(&nodes.value).split(',').map(str::to_owned).collect();
         }
@@ -91,6 +97,9 @@ impl File {
                 choice.system.name
             ))
         })?;
+        if !self.racks.is_empty() {
+            return Err(wrong("real nodes have no racks; expected none in [like]".to_owned()));
+        }
         let (mut settings, mut modes) = (toml::Table::new(), Vec::new());
         for (setting, value) in choice.system.settings.iter().zip(&choice.values) {
             match setting.option {
@@ -122,6 +131,11 @@ impl File {
     #[doc(hidden)]
     pub fn node_counts(&mut self) -> &mut Vec<String> {
         &mut self.node_counts
+    }
+
+    #[doc(hidden)]
+    pub fn racks(&self) -> &[String] {
+        &self.racks
     }
 
     /// The number of nodes, if there are more than replicas, and the simulator has them all. Only a runbook needs them.

@@ -273,6 +273,13 @@ fn instead(
         }
         Missed::Consistency => format!("the guarantee is {}", candidate.promise.condition.name()),
         Missed::Durability => "acknowledged writes can be lost".to_owned(),
+        Missed::Failures
+            if candidate.survived.is_some_and(|survived| {
+                survived.reads.min(survived.writes) >= requirements.failures
+            }) =>
+        {
+            "reads or writes can stop".to_owned()
+        }
         Missed::Failures => match &*survived(candidate) {
             "0" => "one failed node stops operations".to_owned(),
             count => format!("no more than {count} of the nodes may fail"),

@@ -89,6 +89,14 @@ fn put_to_all(question: &Question, contradictions: &mut Vec<String>) -> i32 {
             (format!("prove {form} {required} --states 100"), of_test),
         ]);
     }
+    // Theory also answers for an event that the model of this database cannot have. No workload can then state it.
+    let simulated = ask(&shell, &format!("run {options} --ops 1"));
+    if !fault.in_torture
+        && simulated.0 == REFUSED
+        && simulated.1["error"].to_string().contains(fault.name)
+    {
+        commands.retain(|(command, _)| command.starts_with("recommend --like"));
+    }
     for (command, codes) in commands {
         let answer = ask(&shell, &command);
         let (code, json) = &answer;
@@ -117,4 +125,39 @@ fn no_two_commands_contradict_each_other() {
         draws(6).map(|mut rng| put_to_all(&draw(&mut rng, &models), &mut contradictions)).collect();
     assert!(contradictions.is_empty(), "{}", contradictions.join("\n\n"));
     assert!(gates.contains(&0) && gates.contains(&1), "{gates:?}");
+}
+
+/// Nodes, racks and regions reach every command, also through the workload that `init` writes.
+#[test]
+fn every_command_has_the_same_nodes() {
+    for mut rng in draws(6) {
+        let database =
+            ["quorums", "quorums --with rack_aware", "cassandra", "kafka --min-insync 2", "etcd"]
+                .choose(&mut rng)
+                .unwrap();
+        let nodes = rng.random_range(3..=7);
+        let cluster =
+            format!("{database} --rf 3 --nodes {nodes} --racks {}", rng.random_range(2..=3));
+        let required = "--lose-rack --failures 1 --consistency eventual";
+        let shell = Shell::new();
+        let (gate, _) = ask(&shell, &format!("explain {cluster} {required}"));
+        shell.quorate(&format!("init {cluster}")).ends(if gate == REFUSED { REFUSED } else { 0 });
+        for form in [&cluster, "quorate.toml"] {
+            for (command, options) in [
+                ("explain", "--details"),
+                ("run", "--nemesis none --ops 100 --seed 1"),
+                ("compare", "--nemesis healthy --ops 100 --rounds 1"),
+            ] {
+                let answer = ask(&shell, &format!("{command} {form} {required} {options}"));
+                assert_eq!(answer.0, gate, "{cluster}: {command} {form}: {}", summary(&answer));
+            }
+        }
+    }
+    let local = "cassandra --nodes a=3,b=3 --read LOCAL_QUORUM --write LOCAL_QUORUM --clients-in b --consistency regular";
+    for (replicas, code) in [("a=3,b=3", 0), ("a=3", 1)] {
+        Shell::new().quorate(&format!("explain {local} --rf {replicas}")).ends(code);
+        Shell::new()
+            .quorate(&format!("run {local} --rf {replicas} --nemesis none --ops 300 --seed 1"))
+            .ends(code);
+    }
 }

@@ -11,7 +11,7 @@ use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use serde_json::Value;
 
-use crate::shell::Shell;
+use crate::shell::{Shell, read_json};
 
 /// A generator for each question. `QUORATE_QUESTIONS` multiplies their number.
 fn draws(count: u64) -> impl Iterator<Item = ChaCha8Rng> {
@@ -23,7 +23,7 @@ fn draws(count: u64) -> impl Iterator<Item = ChaCha8Rng> {
 /// The exit code and the JSON of a command.
 fn ask(shell: &Shell, arguments: &str) -> (i32, Value) {
     let called = shell.quorate(&format!("{arguments} --json"));
-    (called.code.expect("no signal has ended it"), called.json())
+    (called.code.expect("no signal has ended it"), read_json(called.out.as_bytes()))
 }
 
 fn summary((code, json): &(i32, Value)) -> String {

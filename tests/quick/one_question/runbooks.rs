@@ -25,7 +25,7 @@ const EPISODES: [&str; 11] = [
 fn a_runbook_that_passes_is_served_and_keeps_its_guarantee() {
     let mut wrong = Vec::new();
     let mut gates = Vec::new();
-    for mut rng in draws(16) {
+    for mut rng in draws(6) {
         let replicas = rng.random_range(3..=4);
         let (database, levels, nodes) = if rng.random() {
             (

@@ -28,7 +28,15 @@ fn with<'a>(choice: &DatabaseSettings<'a>, place: usize, value: Value) -> Databa
 fn effect(method: Method, choice: &DatabaseSettings<'_>) -> Option<String> {
     match method {
         Method::Theory => {
-            let deployment = Options::from(&choice.database_config()).deployment().ok()?;
+            let small = Options::from(&choice.database_config());
+            let mut large = small.clone();
+            large.counts = vec!["6".to_owned()];
+            large.racks = vec!["3".to_owned()];
+            let deployment = large
+                .deployment()
+                .ok()
+                .filter(|deployment| deployment.simulated().is_ok())
+                .or_else(|| small.deployment().ok())?;
             let mut answer =
                 deployment.answer(&deployment.datasets[0], choice, &Question::default()).ok()?;
             answer.guarantee.title.clear();
@@ -43,25 +51,12 @@ fn effect(method: Method, choice: &DatabaseSettings<'_>) -> Option<String> {
     }
 }
 
-/// The servers and the clients that a run gets for one value.
-fn started(system: &str, name: &str, value: Value) -> Option<String> {
+/// The value that a setting has on the nodes which a run with these options starts.
+fn started(system: &str, options: Overrides, settings: toml::Table, place: usize) -> Option<Value> {
     let mut file = File::default();
-    let level = |option| (name == option).then(|| value.to_string());
-    file.apply_overrides(Overrides {
-        system: Some(system.to_owned()),
-        read: level("read"),
-        write: level("write"),
-        ..Overrides::default()
-    });
-    if !["read", "write"].contains(&name) {
-        file.set_of_system(
-            "settings",
-            "--set",
-            Some(toml::Table::from_iter([(name.to_owned(), value.to_string().into())])),
-        );
-    }
-    let workload = file.to_spec().ok()?;
-    workload.real().map(|real| format!("{:?} {:?}", real.modes, real.spec().settings))
+    file.apply_overrides(Overrides { system: Some(system.to_owned()), ..options });
+    file.set_of_system("settings", "--set", Some(settings).filter(|settings| !settings.is_empty()));
+    Some(file.to_spec().ok()?.real()?.terms(3)?.choice().ok()?.values[place])
 }
 
 #[test]
@@ -135,10 +130,26 @@ fn real_nodes_get_a_setting_or_refuse_it_as_declared() {
             values: system.settings.iter().map(|setting| setting.default_for(3)).collect(),
         };
         for (place, setting) in system.settings.iter().enumerate() {
-            let mut runs: Vec<String> = values(&usual, place)
-                .into_iter()
-                .filter_map(|value| started(system.name, setting.name(), value))
-                .collect();
+            let mut runs = Vec::new();
+            for value in values(&usual, place) {
+                let settings =
+                    toml::Table::from_iter([(setting.name().to_owned(), value.to_string().into())]);
+                runs.extend(started(system.name, Overrides::default(), settings, place));
+            }
+            // Some settings only come with a mode.
+            for (read, write) in server
+                .facts()
+                .reads
+                .iter()
+                .flat_map(|read| server.facts().writes.iter().map(move |write| (read, write)))
+            {
+                let modes = Overrides {
+                    read: Some(read.name.to_owned()),
+                    write: Some(write.name.to_owned()),
+                    ..Overrides::default()
+                };
+                runs.extend(started(system.name, modes, toml::Table::new(), place));
+            }
             runs.dedup();
             if (runs.len() > 1) != (Method::RealCluster.of(usual.uses(place)) == Use::Used) {
                 wrong.push(format!(
@@ -179,7 +190,12 @@ fn a_fault_has_the_uses_that_it_declares() {
 fn what_is_not_modelled_is_named_and_prevents_a_pass_that_depends_on_it() {
     let shell = Shell::new();
     shell.write("damage.toml", "[system]\nname = 'etcd'\n[[nemesis]]\nfault = 'flip-bits'");
+    shell.write("passed.toml", "[system]\nname = 'redis'\nsettings.'server.appendonly' = 'no'");
+    shell
+        .write("unknown.toml", "[system]\nname = 'etcd'\nsettings.'server.unsafe-no-fsync' = true");
     for (command, code, named) in [
+        ("explain passed.toml --consistency eventual --may-lose-writes", 1, "appendonly=no"),
+        ("explain unknown.toml --failures 1", 2, "unsafe-no-fsync"),
         ("explain damage.toml --failures 1", 2, "the fault flip-bits"),
         ("explain cassandra --write SERIAL --max-latency 1s", 2, "--write SERIAL"),
         ("run cassandra --nodes 4 --rf 5 --write ALL", 2, "writes fail even with all nodes up"),

@@ -9,7 +9,7 @@ use crate::campaigns::ranking::{self, Entry, Safety};
 use crate::campaigns::recommend::Missed;
 use crate::cluster::Deployment;
 use crate::guarantee::{
-    Cause, Consistency, Failure, Guaranteed, Question, Requirement, Requirements,
+    Answer, Cause, Consistency, Failure, Guaranteed, Question, Requirement, Requirements,
 };
 use crate::model::promise::{Condition, Survived, keeps_acknowledged};
 use crate::model::protocol::{Configuration, Object};
@@ -163,14 +163,24 @@ impl Row {
             guaranteed.consistency = Consistency::of(Condition::Linearizable);
         }
         let reason = |(requirement, cause): (Requirement, Cause)| {
-            let start = if needs_failovers && requirement == Requirement::Consistency {
-                "in a deployment with failovers, "
-            } else {
-                ""
+            let start = match requirement {
+                Requirement::Consistency if needs_failovers => "in a deployment with failovers, ",
+                Requirement::Consistency if self.is_weakened_by_faults() => {
+                    "under the faults of its workload, which were not injected, "
+                }
+                _ => "",
             };
             (requirement.into(), format!("{start}{cause}"))
         };
         (safety, required.check(&guaranteed).into_iter().map(reason).collect())
+    }
+
+    /// Whether the faults of its workload file, which the conditions replace, leave less than its runs are tested for.
+    pub(super) fn is_weakened_by_faults(&self) -> bool {
+        let is_weaker = |answer: &Arc<Answer>| {
+            answer.guarantee.promise.condition < self.workload.promise().condition
+        };
+        !self.workload.is_real() && self.answer.as_ref().is_some_and(is_weaker)
     }
 
     /// Without the rule of a database, its quorums or else its majorities count.
@@ -308,7 +318,8 @@ impl Results {
         let is_broken = |point: &Point| {
             point.row == place && point.measured.judgement == Some(Judgement::Broken)
         };
-        if self.points.iter().any(is_broken)
+        if plan.rows[place].is_for_reference
+            || self.points.iter().any(is_broken)
             || self.violation.as_ref().is_some_and(|(row, _)| *row == place)
         {
             return None;

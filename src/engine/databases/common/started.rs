@@ -39,6 +39,18 @@ impl RealCluster {
         })
     }
 
+    /// The table of settings of its database, if that has this setting of the servers. Clients choose their levels themselves.
+    pub(crate) fn rule_with(
+        &self,
+        name: &str,
+        value: &str,
+        n: u16,
+    ) -> Option<&'static super::settings::System> {
+        let vendor = settings_of(self.system)?;
+        let is_level = matches!(vendor.setting(name)?.option, "read" | "write");
+        (!is_level && vendor.resolve(name, value, n, &Vec::new()).is_ok()).then_some(vendor)
+    }
+
     /// The settings of the test data on `n` nodes.
     fn dataset(&self, n: u16) -> Option<Dataset> {
         let mut settings = Vec::new();
@@ -46,6 +58,13 @@ impl RealCluster {
             settings.extend(ModeNames::of(self.system, access)?.settings(access.of(self.modes)));
         }
         settings.extend((self.system.started_with)(self.modes, self.spec(), n)?);
+        for (name, value) in &self.spec().server_settings {
+            if let Some(vendor) = self.rule_with(name, value, n) {
+                let passed = (name.clone(), value.clone());
+                settings.retain(|own| !vendor.is_same_setting(own, &passed));
+                settings.push(passed);
+            }
+        }
         let mut dataset = Dataset::described();
         for (name, value) in settings {
             dataset.set(&name, value, Origin::Given);

@@ -2,7 +2,7 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Growth, ModeSettings, spread};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS};
+use crate::databases::settings::uses::ONLY_IN_MODELS;
 use crate::databases::settings::{Assumption, DatabaseSettings, Model, Weaker, led_from_outside};
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Spread};
@@ -34,7 +34,7 @@ pub(super) static HDFS: System = System {
     size: Size::ReplicationFactor,
     settings: &[READ, MIN_REPLICATION, SYNC],
     uses: &[
-        (READ.option, |_| EVERYWHERE),
+        (READ.option, |_| ONLY_IN_MODELS),
         (MIN_REPLICATION.option, |_| ONLY_IN_MODELS),
         (SYNC.option, |_| ONLY_IN_MODELS),
     ],

@@ -2,7 +2,9 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Meaning, ModeSettings, spread, word};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, untimed_if};
+use crate::databases::settings::uses::{
+    Bearing, EVERYWHERE, NOT_APPLIED, NotModelled, ONLY_IN_MODELS, Used,
+};
 use crate::databases::settings::{DatabaseSettings, Model, Weaker};
 use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
@@ -47,11 +49,13 @@ pub(super) static NATS: System = System {
     settings: &[READ, WRITE, SYNC, STORAGE],
     uses: &[
         (READ.option, |_| EVERYWHERE),
-        (WRITE.option, |choice| {
-            untimed_if(
-                choice.word(&WRITE) == "no-ack",
-                "a simulated publisher always waits for a reply",
-            )
+        (WRITE.option, |_| {
+            [
+                Used,
+                NotModelled(Bearing::Latency, "a simulated publisher always waits for a reply"),
+                Used,
+                NOT_APPLIED,
+            ]
         }),
         (SYNC.option, |_| EVERYWHERE),
         (STORAGE.option, |_| ONLY_IN_MODELS),

@@ -1,7 +1,7 @@
 //! The properties of a quorum store as settings. The defaults are the protocol of Attiya, Bar-Noy and Dolev.
 
 use crate::cluster::own_server::Versions;
-use crate::databases::settings::behaviour::{Behaviour, Meaning};
+use crate::databases::settings::behaviour::{Behaviour, Given, Meaning, given, spread};
 use crate::databases::settings::quorum_store::{self, QuorumStore, Repair};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value, same};
 use crate::databases::settings::uses::{
@@ -9,6 +9,7 @@ use crate::databases::settings::uses::{
 };
 use crate::databases::settings::{Assumption, DatabaseSettings, PLAIN_QUORUMS};
 use crate::model::promise::Condition;
+use crate::model::topology::{Domain, Spread};
 use crate::model::uses::Uses;
 
 const READ: DatabaseSetting = DatabaseSetting {
@@ -57,11 +58,17 @@ const DURABILITY: DatabaseSetting = DatabaseSetting::word(
     |_| Value::Word("sync-before-ack"),
 );
 
+const RACK_AWARE: DatabaseSetting = DatabaseSetting::flag(
+    "rack_aware",
+    "rack_aware=true",
+    "the replicas of a key are in as many racks as possible",
+);
+
 pub(super) static QUORUMS: System = System {
     name: PLAIN_QUORUMS,
-    title: "this store",
+    title: "plain quorums",
     size: Size::N,
-    settings: &[READ, WRITE, VERSIONS, WRITE_BACK, SLOPPY, ANTI_ENTROPY, DURABILITY],
+    settings: &[READ, WRITE, VERSIONS, WRITE_BACK, SLOPPY, ANTI_ENTROPY, DURABILITY, RACK_AWARE],
     uses: &[
         (READ.option, |_| ONLY_IN_MODELS),
         (WRITE.option, |_| ONLY_IN_MODELS),
@@ -70,6 +77,7 @@ pub(super) static QUORUMS: System = System {
         (SLOPPY.option, |_| ONLY_IN_MODELS),
         (ANTI_ENTROPY.option, |_| ONLY_IN_MODELS),
         (DURABILITY.option, |_| ONLY_IN_MODELS),
+        (RACK_AWARE.option, |_| [Used, WithoutBearing, WithoutBearing, NOT_APPLIED]),
     ],
     translate: quorum_store::translate,
     behaviour: Behaviour {
@@ -77,12 +85,23 @@ pub(super) static QUORUMS: System = System {
         source: "Gifford 1979; Attiya, Bar-Noy and Dolev 1995; DeCandia et al. 2007",
         size_names: &["n"],
         native,
-        fixed: &[ANTI_ENTROPY.option],
+        fixed: &[ANTI_ENTROPY.option, RACK_AWARE.option],
+        places: |choice, _| {
+            spread(if choice.is_on(&RACK_AWARE) { Spread::Evenly } else { Spread::Anywhere })
+        },
+        overruled,
         only_restored: &[VERSIONS.option, WRITE_BACK.option, SLOPPY.option, DURABILITY.option],
-        assumes: |choice, _| {
+        assumes: |choice, topology| {
             let text = "a replaced, restored or emptied node serves no read until it is repaired";
             let disks = Assumption::new(Assumption::DISKS, text).or_else(Condition::WrittenValues);
-            Vec::from_iter((choice.n() > 1).then_some(disks))
+            let anywhere = Assumption::new(
+                "placement",
+                "replicas are placed without regard to racks (otherwise add --with rack_aware)",
+            );
+            let has_choice = topology.zones(Domain::Rack).names.len() > 1
+                && topology.members("").len() > choice.n().into();
+            let placement = (has_choice && !choice.is_on(&RACK_AWARE)).then_some(anywhere);
+            (choice.n() > 1).then_some(disks).into_iter().chain(placement).collect()
         },
         ..quorum_store::BEHAVIOUR
     },
@@ -107,6 +126,21 @@ fn store(choice: &DatabaseSettings<'_>) -> QuorumStore {
         repair: if choice.is_on(&ANTI_ENTROPY) { Repair::AntiEntropy } else { Repair::Never },
         syncs: choice.word(&DURABILITY) == "sync-before-ack",
     }
+}
+
+fn overruled(choice: &DatabaseSettings<'_>, settings: &Given) -> Vec<&'static str> {
+    let store = store(choice);
+    let is_given = |setting: &DatabaseSetting, word| {
+        given(settings, &[setting.option]).is_some() && choice.word(setting) == word
+    };
+    let mut all = Vec::new();
+    if is_given(&WRITE_BACK, "true") && !store.writes_back {
+        all.push("write_back=true is not modelled with vector clocks or sloppy quorums, so the answer is for reads without it.");
+    }
+    if is_given(&VERSIONS, "counters") && store.is_sloppy {
+        all.push("versions=counters is not modelled with sloppy quorums, so the answer is for timestamps.");
+    }
+    all
 }
 
 fn uses_of_versions(choice: &DatabaseSettings<'_>) -> Uses {

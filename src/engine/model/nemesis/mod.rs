@@ -9,6 +9,7 @@ mod event;
 mod faults;
 mod record;
 mod schedule;
+mod uses;
 mod words;
 
 pub use change::Change;

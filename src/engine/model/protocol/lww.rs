@@ -28,9 +28,9 @@ settings! { lww, [
     /// Whether an operator repairs all replicas at the end of a run, so that they converge without anti-entropy. Default: false.
     manual_repair: Option<bool> = None;
     /// How R follows a change of the replication factor. Default: a majority stays a majority, and all replicas stay all.
-    pub(super) r_scale: Option<Scale> = None;
+    r_scale: Option<Scale> = None;
     /// The same for W.
-    pub(super) w_scale: Option<Scale> = None;
+    w_scale: Option<Scale> = None;
 }
 
 impl Settings {
@@ -40,6 +40,14 @@ impl Settings {
 
     pub(super) fn has_manual_repair(&self) -> bool {
         self.manual_repair == Some(true)
+    }
+
+    pub(super) fn always_writes_back(&self) -> bool {
+        self.write_back_on == WriteBackOn::Always
+    }
+
+    pub(super) fn scales(&self) -> [Option<Scale>; 2] {
+        [self.r_scale, self.w_scale]
     }
 
     pub(super) fn set_ring(&mut self, ring: Ring) {
@@ -54,6 +62,14 @@ impl Settings {
     pub(super) fn make_earlier(&mut self) {
         (self.gc_grace, self.manual_repair) = (None, None);
     }
+}
+
+/// Sets how R and W follow the replication factor, after a change of the number of nodes.
+pub(super) fn set_scales(config: &mut Configuration, [r_scale, w_scale]: [Option<Scale>; 2]) {
+    let own = Settings { r_scale, w_scale, ..config.own.lww.clone() };
+    // The defaults of the other protocols depend on the number of nodes.
+    config.own = super::ProtocolSettings::new(config.n);
+    config.own.lww = own;
 }
 
 /// Whether a read skips its write-back if all answers agree. Every later read must then meet one of those replicas, or

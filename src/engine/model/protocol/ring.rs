@@ -46,12 +46,8 @@ impl Configuration {
         self.n = n;
         self.r = read.size(self.r, n);
         self.w = write.size(self.w, n);
-        let lww = self.own.lww.clone();
-        // The defaults of the other protocols depend on the number of nodes.
-        self.own = super::ProtocolSettings::new(n);
-        self.own.lww = lww;
-        self.own.lww.r_scale = stated(read, self.r);
-        self.own.lww.w_scale = stated(write, self.w);
+        let scales = [stated(read, self.r), stated(write, self.w)];
+        super::lww::set_scales(&mut self, scales);
         self
     }
 
@@ -97,11 +93,8 @@ impl Ring {
             Some(scale) => scale.size(size, all),
             None => usual_size(size, config.n, all),
         };
-        let lww = &config.own.lww;
-        (
-            if self.reads_all { all } else { scaled(config.r, lww.r_scale) },
-            scaled(config.w, lww.w_scale),
-        )
+        let [read, write] = config.own.lww.scales();
+        (if self.reads_all { all } else { scaled(config.r, read) }, scaled(config.w, write))
     }
 
     /// What the coordinators of a cluster use on this ring.

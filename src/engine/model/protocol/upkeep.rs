@@ -87,7 +87,7 @@ impl Configuration {
 
     /// Whether a read needs a write quorum, too.
     pub(crate) fn reads_always_write(&self) -> bool {
-        self.write_back && self.own.lww.write_back_on == super::lww::WriteBackOn::Always
+        self.write_back && self.own.lww.always_writes_back()
     }
 
     /// Whether a later write can get an older timestamp, so that it is acknowledged but never read.

@@ -51,9 +51,16 @@ impl Obstacle {
         workload: &RunSpec,
         deployment: &Deployment,
         requirements: Option<&Requirements>,
+        clients_in: Option<&str>,
     ) -> Result<Option<Self>, String> {
         let Some(required) = requirements else { return Self::of_simulation(deployment) };
-        let question = &Question::of(workload);
+        if let Some(region) = clients_in
+            .filter(|_| deployment.topology.nodes.iter().all(|node| node.region.is_empty()))
+        {
+            return Err(format!("--clients-in {region}: needs several data centres in --rf"));
+        }
+        let question =
+            &Question { clients_in: clients_in.map(str::to_owned), ..Question::of(workload) };
         let review = &deployment.survey(question)?;
         let asked = &Asked { requirements, ..Asked::default() };
         let answers = deployment.answers(review, question, asked)?;
@@ -62,7 +69,15 @@ impl Obstacle {
             return Ok(Some(Self { headline, unmet: answers.unmet.unwrap_or_default().concat() }));
         }
         // A vendor may document less than its settings allow, and only that would be tested.
-        let untested = required.unmet_by(&workload.guaranteed());
+        let mut tested = workload.guaranteed();
+        for local in workload.stronger_guarantees() {
+            if clients_in == Some(&workload.config.data_centres[local.data_centre].name)
+                && local.finds[local.data_centre]
+            {
+                tested.consistency.condition = local.condition;
+            }
+        }
+        let untested = required.unmet_by(&tested);
         Ok((!untested.is_empty()).then(|| Self {
             headline: Headline::inconclusive(format!(
                 "this run can only test {}",

@@ -1,9 +1,5 @@
 //! What a run found, assumed and left untested.
 
-use std::collections::BTreeSet;
-
-use quorate_checker::Anomaly;
-
 use crate::model::client::Action;
 use crate::model::protocol::Object;
 use crate::runs::judge::{Grounds, Judged};
@@ -11,7 +7,7 @@ use crate::runs::timing::Timing;
 use crate::runs::verdict::Tested;
 use crate::support::fit::fit;
 use crate::support::wording::counted;
-use crate::workloads::{Caveats, Expectation, RunSpec};
+use crate::workloads::{Caveats, Expectation, NamedAnomaly, RunSpec};
 
 /// The number of error texts that are listed.
 const ERRORS_MAX: usize = 5;
@@ -23,12 +19,12 @@ pub fn caveats_of_run(
     grounds: Option<&Grounds>,
 ) -> Caveats {
     let (mut caveats, service) = (workload.caveats(), &timing.service);
-    let anomalies: BTreeSet<Anomaly> =
-        result.violations.iter().map(|found| found.anomaly).collect();
+    let mut anomalies = NamedAnomaly::names(
+        result.violations.iter().map(|found| result.symptoms.anomaly_on(&found.key, found.anomaly)),
+    );
+    anomalies.sort_unstable();
     if !anomalies.is_empty() {
-        caveats
-            .found
-            .push(anomalies.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "));
+        caveats.found.push(anomalies.join(", "));
     }
     let losses = grounds.map(|grounds| grounds.durability).filter(|found| found.lost_writes > 0);
     caveats.found.extend(losses.map(|found| found.loss()));

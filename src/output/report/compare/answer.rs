@@ -36,8 +36,7 @@ impl ComparisonReport<'_> {
             entries
                 .push(("guaranteed", vec![format!("{} {}", guarantee(&promise), promise.reason)]));
         }
-        let store =
-            row.workload.database.as_ref().and_then(|database| database.choice().store_in_words());
+        let store = row.workload.store_in_words();
         entries.push(("is for", Vec::from_iter(store)));
         entries.push(("assumes", row.assumptions.iter().map(ToString::to_string).collect()));
         entries.retain(|(_, texts)| !texts.is_empty());

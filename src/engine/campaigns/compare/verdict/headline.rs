@@ -2,7 +2,7 @@
 
 use quorate_checker::Conclusion;
 
-use super::{Compared, READS, WRITES};
+use super::{Compared, READS, WRITES, reasons};
 use crate::campaigns::compare::{Point, Scenario, Standing};
 use crate::runs::judge::{Headline, NO_FAULTS};
 use crate::support::wording::counted;
@@ -33,10 +33,26 @@ impl Compared<'_> {
             // Alone, --max-latency only looks for the highest rate, and scripts rely on its exit code.
             return Headline::violated("No configuration meets the limit on latency", true);
         }
+        let first = choice.ranking.first();
+        let is_gate = !self.plan.demands.stated.is_empty();
+        if let Some(omission) = first
+            .filter(|_| is_gate)
+            .and_then(|first| self.plan.rows[first.row].workload.omitted_settings().pop())
+        {
+            return Headline::inconclusive(omission);
+        }
         let text = match (self.regressions, choice.row()) {
             (Some(all), _) => format!("Passed: {}", all.summary()),
             (None, Some(_)) => format!("Recommended: {}", choice.name()),
-            (None, None) => return checked,
+            (None, None) => match first.filter(|first| !first.reasons.is_empty()) {
+                Some(only) if is_gate => {
+                    format!("The stated requirements are met, although {}", reasons(only))
+                }
+                Some(only) if self.plan.rows[only.row].is_weakened_by_faults() => {
+                    format!("{}; but {}", checked.text, reasons(only))
+                }
+                _ => return checked,
+            },
         };
         Headline { text, ..checked }
     }

@@ -67,6 +67,8 @@ pub struct Behaviour {
     pub upkeep: fn(&DatabaseSettings<'_>) -> Vec<String>,
     /// Sentences about settings that do not do what they seem to.
     pub(crate) warns: fn(&DatabaseSettings<'_>, &Topology) -> Vec<String>,
+    /// Sentences about given settings that others replace.
+    pub(crate) overruled: fn(&DatabaseSettings<'_>, &Given) -> Vec<&'static str>,
     /// The settings to simulate instead, if the roles of nodes make them weaker than among voters.
     pub(crate) weakened:
         for<'a> fn(&DatabaseSettings<'a>, &Topology) -> Option<DatabaseSettings<'a>>,
@@ -186,6 +188,7 @@ impl Behaviour {
         assumes: |_, _| Vec::new(),
         upkeep: |_| Vec::new(),
         warns: |_, _| Vec::new(),
+        overruled: |_, _| Vec::new(),
         weakened: |_, _| None,
         reword: |_, promise| promise,
         refuses_change: |_, _| None,

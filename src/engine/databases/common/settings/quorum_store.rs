@@ -4,7 +4,7 @@ use super::behaviour::{Behaviour, Growth, spread};
 use super::{DatabaseSettings, Model};
 use crate::cluster::own_server::Versions;
 use crate::model::promise::{Condition, Promise};
-use crate::model::protocol::Protocol;
+use crate::model::protocol::{Configuration, Durability, Protocol};
 use crate::model::quorum::Formula;
 use crate::model::topology::{Origin, Replicas, Rules, Spread, Topology};
 
@@ -107,15 +107,38 @@ impl DatabaseSettings<'_> {
     #[doc(hidden)]
     pub fn store_in_words(&self) -> Option<String> {
         let behaviour = &self.system.behaviour;
-        let store = behaviour.store.filter(|_| behaviour.server.is_none())?(self);
-        let versions = match store.versions {
+        Some(behaviour.store.filter(|_| behaviour.server.is_none())?(self).in_words())
+    }
+}
+
+impl QuorumStore {
+    /// `None` unless a protocol has plain R and W.
+    pub(crate) fn of_protocol(config: &Configuration) -> Option<Self> {
+        let of_counters = config.has_counted_versions().then_some(Versions::Counters);
+        Some(Self {
+            r: config.r,
+            w: config.w,
+            versions: of_counters.or(config.has_plain_quorums().then_some(Versions::Timestamps))?,
+            writes_back: config.write_back,
+            is_sloppy: false,
+            repair: if config.anti_entropy || config.has_manual_repair() {
+                Repair::AntiEntropy
+            } else {
+                Repair::Never
+            },
+            syncs: config.durability == Durability::SyncBeforeAck,
+        })
+    }
+
+    pub(crate) fn in_words(self) -> String {
+        let versions = match self.versions {
             Versions::Counters => "version counters",
             Versions::Unstated | Versions::Timestamps => "timestamps",
             Versions::VectorClocks => "vector clocks",
         };
-        let write_back = if store.writes_back { "write-back" } else { "no write-back" };
-        let quorums = if store.is_sloppy { "sloppy" } else { "strict" };
-        let repair = if store.repair == Repair::Never { "no repair" } else { "background repair" };
-        Some(format!("a store with {versions}, {write_back}, {quorums} quorums and {repair}"))
+        let write_back = if self.writes_back { "write-back" } else { "no write-back" };
+        let quorums = if self.is_sloppy { "sloppy" } else { "strict" };
+        let repair = if self.repair == Repair::Never { "no repair" } else { "background repair" };
+        format!("a store with {versions}, {write_back}, {quorums} quorums and {repair}")
     }
 }

@@ -26,7 +26,6 @@ mod snapshot;
 mod transfer_leadership;
 mod truncate;
 mod upgrade;
-mod uses;
 mod wipe;
 
 use std::fmt;
