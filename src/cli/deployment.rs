@@ -245,9 +245,9 @@ impl QuestionArgs {
         if self.requirements.latencies.is_some() && !self.requirements.needs_simulation() {
             bail!("--latencies is for a simulation; expected --max-latency or --max-stale as well");
         }
-        if !self.change.is_empty() && self.requirements.is_any() {
+        if !self.change.is_empty() && self.requirements.needs_simulation() {
             bail!(
-                "--change judges the steps of a change; expected requirements with the new settings, without it"
+                "--change judges the steps of a change; expected limits on latency and stale reads with the new settings, without it"
             );
         }
         let mut question =

@@ -2,6 +2,7 @@
 
 use super::{Change, Group, Question, Requirement, Requirements, Restart, Review, Severity, Unmet};
 use crate::cluster::{Deployment, Source};
+use crate::guarantee::Consistency;
 use crate::model::topology::{Clients, Domain, some_of};
 use crate::support::wording::{abridged, counted, plural};
 
@@ -18,7 +19,7 @@ pub struct Asked<'a> {
 /// The answers, if every assumption is right. Each is `None` unless it was asked for.
 #[derive(Debug, Clone, Default)]
 pub struct Answers {
-    /// What each group of the review misses.
+    /// What each group of the review misses, after the change if there is one.
     pub unmet: Option<Vec<Vec<Unmet>>>,
     pub restart: Option<Restart>,
     pub change: Option<Change>,
@@ -77,16 +78,22 @@ impl Deployment {
         question: &Question,
         asked: &Asked<'_>,
     ) -> Result<Answers, String> {
+        let change =
+            (!asked.change.is_empty()).then(|| self.change(asked.change, question)).transpose()?;
         let unmet = |requirements| {
-            review.groups.iter().map(|group| self.unmet(group, requirements)).collect()
+            let of_group = |group: &Group| match change.as_ref().filter(|_| !group.is_only_needed) {
+                Some(change) => self
+                    .unmet(&Group { answer: change.after.clone(), ..group.clone() }, requirements),
+                None => self.unmet(group, requirements),
+            };
+            review.groups.iter().map(of_group).collect()
         };
-        let change = (!asked.change.is_empty()).then(|| self.change(asked.change, question));
         let of_runbook = question.has_runbook().then(Requirements::default);
         Ok(Answers {
             is_only_runbook: asked.requirements.is_none(),
             unmet: asked.requirements.or(of_runbook.as_ref()).map(unmet),
             restart: asked.restart.then(|| self.restart(review, question)),
-            change: change.transpose()?,
+            change,
         })
     }
 
@@ -166,7 +173,7 @@ impl Answers {
                 format!("No safe steps were found: {}", hazard.what)
             }
             (Some(hazard), _) => format!("Not safe in one step: {}", hazard.what),
-            _ if !new.implies(old) => {
+            _ if !Consistency::of(new).meets(old) => {
                 format!("The change gives up {} for {}", old.name(), new.name())
             }
             (_, Some(weakness)) => format!("After the change, {}", weakness.text),

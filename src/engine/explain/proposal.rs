@@ -87,7 +87,7 @@ impl Search<'_> {
                 }
                 Otherwise::Replicas => proposal.shape.push(("rf", choice.replicas.to_string())),
                 Otherwise::Down(_) | Otherwise::OneDown(_) => {
-                    proposal.shape.push(("down", "none".to_owned()))
+                    proposal.shape.push(("down", "none".to_owned()));
                 }
                 Otherwise::Alone(_) | Otherwise::Beside => {
                     "three separate nodes elect the leader".clone_into(&mut assumed);

@@ -29,7 +29,7 @@ impl File {
                     }
                 }
                 ("r" | "w" | "write_back" | "anti_entropy" | "durability", value) => {
-                    set(name, value)
+                    set(name, value);
                 }
                 _ => return None,
             }

@@ -66,6 +66,9 @@ fn plain_quorums_have_levels_racks_advice_and_a_workload() {
     shell.quorate("explain -n 5 --racks 2 --lose-rack").ends(1);
     shell.quorate("explain --quorums grid:2x2 --failures 2").ends(1);
     shell.quorate("explain --protocol raft -n 5 --failures 2 --restart").ends(0);
+    for (failures, code) in [(1, 0), (2, 1)] {
+        shell.quorate(&format!("explain -n 5 --change w=4 --failures {failures}")).ends(code);
+    }
     let advice = shell.quorate("recommend -n 3 -w 2 --rounds 1").ends(0).out;
     assert!(advice.starts_with("✓ Recommended: R=2 W=2"), "{advice}");
     shell.quorate("init -n 4 -r 2 -w 3").ends(0);

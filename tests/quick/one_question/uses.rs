@@ -56,7 +56,8 @@ fn started(system: &str, options: Overrides, settings: toml::Table, place: usize
     let mut file = File::default();
     file.apply_overrides(Overrides { system: Some(system.to_owned()), ..options });
     file.set_of_system("settings", "--set", Some(settings).filter(|settings| !settings.is_empty()));
-    Some(file.to_spec().ok()?.real()?.terms(3)?.choice().ok()?.values[place])
+    let deployment = Options::of_run(&file.to_spec().ok()?)?.deployment().ok()?;
+    Some(deployment.config(&deployment.datasets[0]).ok()?.choice().ok()?.values[place])
 }
 
 #[test]
@@ -119,7 +120,8 @@ fn a_setting_that_is_used_changes_something_and_no_other_is_silently_dropped() {
 fn real_nodes_get_a_setting_or_refuse_it_as_declared() {
     let replicas = &Replication::default();
     let mut wrong = Vec::new();
-    for server in SERVER_SYSTEMS {
+    // A run of RabbitMQ has no deployment to read the settings from: its nodes are not the replicas of a queue.
+    for server in SERVER_SYSTEMS.iter().filter(|server| server.facts().name != "rabbitmq") {
         let Some(system) = settings_of(server).filter(|system| system.name == server.facts().name)
         else {
             continue;

@@ -17,6 +17,7 @@ const WIDTH_MAX: usize = 78;
 
 /// Everything the headline depends on.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Case<'a> {
     pub(super) object: Object,
     pub(super) expect: Expectation,

@@ -17,8 +17,9 @@ impl ComparisonReport<'_> {
             (self.checked(), self.headline(), ChoiceReport(self.choice()));
         let is_in_headline = self.regressions.is_none() && headline.exit_code() == 0;
         let name = (choice.row().is_some() && !is_in_headline).then(|| choice.name());
-        let checked =
-            (checked != headline).then(|| checked.text[..1].to_lowercase() + &checked.text[1..]);
+        // Only the headline gives a verdict.
+        let text = checked.reason().unwrap_or(&checked.text);
+        let checked = (checked != headline).then(|| text[..1].to_lowercase() + &text[1..]);
         let name = name.map(|name| ("best", name));
         name.into_iter()
             .chain(choice.entries())

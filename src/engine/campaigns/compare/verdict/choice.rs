@@ -63,7 +63,7 @@ impl Choice<'_> {
             .map(|(_, why)| why.as_str())
             .collect();
         Some(format!(
-            "No settings meet the requirements. The nearest is {}, but {}",
+            "No settings meet the requirements. The nearest is {}: {}",
             self.compared.title(first.row),
             why.join(", and ")
         ))

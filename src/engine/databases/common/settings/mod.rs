@@ -113,8 +113,11 @@ impl System {
             return registry::named(name);
         }
         let name = name.to_ascii_lowercase();
-        let mut alike =
-            MODELLED_SYSTEMS.iter().copied().filter(|system| system.name.starts_with(&name));
+        // `QUORUM` is a level, and no short name of plain quorums.
+        let mut alike = MODELLED_SYSTEMS
+            .iter()
+            .copied()
+            .filter(|system| system.name.starts_with(&name) && system.name != PLAIN_QUORUMS);
         let exact = MODELLED_SYSTEMS
             .iter()
             .copied()
