@@ -87,7 +87,8 @@ struct Finalists {
 }
 
 impl RecommendArgs {
-    fn question(&self) -> Result<(Deployment, Question)> {
+    /// Also returns the name of a simulated workload that it comes from.
+    fn question(&self) -> Result<(Deployment, Question, Option<String>)> {
         let sizes = &Sizes { nodes: self.nodes.clone(), ..Sizes::default() };
         let given = Given {
             name: self.system.as_deref(),
@@ -106,7 +107,8 @@ impl RecommendArgs {
         if let Some(omission) = question.omissions().first() {
             bail!("{omission}; expected a question without it");
         }
-        Ok((deployment, question))
+        let is_simulated = subject.workload.is_some_and(|workload| !workload.is_real());
+        Ok((deployment, question, self.system.clone().filter(|_| is_simulated)))
     }
 
     /// Simulates the most promising candidates, and then the next ones, until some meet all requirements or no other
@@ -157,7 +159,7 @@ impl RecommendArgs {
 pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
     let _limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
-    let (deployment, question) = args.question()?;
+    let (deployment, question, workload) = args.question()?;
     let dataset = &deployment.only_dataset().map_err(Error::msg)?;
     let mut required = args.requirements.clone();
     required.safety.consistency.get_or_insert(RequiredModel::Condition(Condition::Linearizable));
@@ -210,6 +212,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         model: theory.model(),
         assumptions: answer.map(|answer| answer.guarantee.assumptions).unwrap_or_default(),
         notes,
+        workload,
         nemesis: args.nemesis.clone().unwrap_or_default(),
         loses_rack: theory.zones.contains(&Domain::Rack),
     };

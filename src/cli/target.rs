@@ -100,7 +100,7 @@ pub(super) struct TargetArgs {
     rate: Option<f64>,
     /// Faults to inject, instead of the workload's: partition, crash (or kill), power-failure, wipe, pause, slow-links,
     /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, for
-    /// --kubernetes also delete-pod, or none.
+    /// --kubernetes also delete-pod, or none. In the simulator, such a crash is a power failure.
     /// `quorate systems NAME` lists further ones for --system. Without a workload file, the default is partition,crash
     /// for `run --system` and partition for --maelstrom.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]

@@ -279,7 +279,10 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let mut workloads = Vec::new();
     let paths = args.workloads.iter().map(|path| Some(path.as_path()));
     for path in paths.chain(args.workloads.is_empty().then_some(None)) {
-        let resolved = args.with_options(path)?;
+        let mut resolved = args.with_options(path)?;
+        if resolved.required.as_ref().is_some_and(|required| required.durability) {
+            resolved.workload.require_durability();
+        }
         let test = Test {
             workload: &resolved.workload,
             cluster: resolved.cluster.as_ref(),

@@ -2,7 +2,8 @@
 
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::DatabaseConfig;
-use crate::model::topology::{Domain, Placement, Role, some_of};
+use crate::model::protocol::Protocol;
+use crate::model::topology::{Domain, Origin, Placement, Role, some_of};
 
 impl Deployment {
     /// Its dataset, or one with the partitions of several that have the same settings.
@@ -77,6 +78,18 @@ impl Deployment {
         let note = (!left_out.is_empty()).then(|| {
             format!("the simulation has the replicas of one key, without {}; `quorate explain` covers these", left_out.join(", "))
         });
+        let given =
+            topology.such(|node| node.is_member() && node.origins.member != Origin::Assumed).len();
+        let larger = choice.config().ok().filter(|model| {
+            model.protocol == Protocol::Sloppy && (1..model.n.into()).contains(&given)
+        });
+        let of_fallbacks = larger.map(|model| {
+            format!("the simulation has {} nodes instead of {given}, so that some can stand in for replicas; it survives more failures than `quorate explain` finds for yours", model.n)
+        });
+        let note = note
+            .into_iter()
+            .chain(of_fallbacks)
+            .reduce(|first, second| format!("{first}; {second}"));
         let weakened = (choice.system.behaviour.weakened)(&choice, topology)
             .map(|choice| choice.database_config());
         Ok((weakened.unwrap_or_else(|| config.clone()), note))

@@ -61,6 +61,21 @@ impl RunSpec {
         }
     }
 
+    /// Makes a lost write fail a simulated campaign, which then adds no fault that may lose one.
+    pub fn require_durability(&mut self) {
+        let durable = Self { expect: Expectation::DURABLE, ..self.clone() };
+        let test = self.durability();
+        if !self.is_real()
+            && self.expect == Expectation::Promise
+            && self.promise().condition > Condition::WrittenValues
+            && test.allows_stale_reads
+            && !test.may_lose_writes()
+            && why_untestable(&durable).is_none()
+        {
+            *self = durable;
+        }
+    }
+
     /// Whether transactions on lists or registers have an isolation level that ignores real time.
     fn may_read_old_versions(&self, condition: Condition) -> bool {
         let real_time = [Isolation::StrictSerializable, Isolation::StrongSnapshotIsolation];

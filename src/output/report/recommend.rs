@@ -26,6 +26,8 @@ pub struct Background {
     /// What the guarantee of the best settings takes for granted.
     pub assumptions: Vec<Assumption>,
     pub notes: Vec<String>,
+    /// The workload whose clients, faults and runbook were assumed.
+    pub workload: Option<String>,
     /// The faults that were assumed.
     pub nemesis: Vec<String>,
     /// Whether the loss of a rack must be survived.
@@ -108,7 +110,12 @@ impl RecommendationReport<'_> {
                 &mut out,
                 "try it",
                 &format!(
-                    "quorate run --like {} {settings}{faults} --expect promise",
+                    "quorate run {}--like {} {settings}{faults} --expect promise",
+                    background
+                        .workload
+                        .as_ref()
+                        .map(|name| shell_word(name) + " ")
+                        .unwrap_or_default(),
                     shell_word(self.system)
                 ),
             );

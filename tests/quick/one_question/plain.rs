@@ -74,3 +74,41 @@ fn plain_quorums_have_levels_racks_advice_and_a_workload() {
     shell.quorate("init -n 4 -r 2 -w 3").ends(0);
     assert_eq!(ask(&shell, "explain quorate.toml").1["name"], "quorums N=4 R=2 W=3");
 }
+
+#[test]
+fn no_command_passes_a_cluster_that_has_lost_its_quorum() {
+    for mut rng in draws(4) {
+        let n: usize = rng.random_range(3..=5);
+        let down: Vec<_> = (1..=rng.random_range(1..n)).map(|node| format!("n{node}")).collect();
+        let (shell, works) = (Shell::new(), 2 * down.len() < n);
+        for command in [
+            "explain",
+            "run --ops 100 --nemesis none --seed 1",
+            "compare --ops 100 --nemesis healthy --rounds 1",
+        ] {
+            let command =
+                format!("{command} -n {n} --down {} --consistency regular", down.join(","));
+            let answer = ask(&shell, &command);
+            assert_eq!(answer.0, i32::from(!works), "{command}: {}", summary(&answer));
+        }
+    }
+}
+
+#[test]
+fn a_simulation_keeps_to_its_question_or_says_where_it_differs() {
+    let shell = Shell::new();
+    let night = shell
+        .quorate("torture cassandra --read ONE --failures 1 --runs 8 --ops 300 --seed 1")
+        .ends(0)
+        .out;
+    assert!(!night.contains("clock-skew in"), "{night}");
+    let advice =
+        shell.quorate("recommend lifecycle/clock-skew --consistency eventual --rounds 1").out;
+    assert!(advice.contains("quorate run lifecycle/clock-skew --like"), "{advice}");
+    for nodes in 3..=5 {
+        let said = shell
+            .quorate(&format!("run quorums --nodes {nodes} --rf 3 --sloppy true --ops 20"))
+            .err;
+        assert_eq!(said.contains("has 5 nodes instead"), nodes < 5, "{said}");
+    }
+}

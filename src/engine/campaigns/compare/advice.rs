@@ -175,8 +175,18 @@ impl Row {
         (safety, required.check(&guaranteed).into_iter().map(reason).collect())
     }
 
+    /// Whether its cluster cannot serve clients as it is. The simulator would not notice, since it has a node for each replica.
+    pub(super) fn is_stopped(&self) -> bool {
+        let missed = self
+            .answer
+            .iter()
+            .flat_map(|answer| Requirements::default().check(&answer.guaranteed()));
+        !self.workload.is_real()
+            && missed.into_iter().any(|(requirement, _)| requirement == Requirement::Failures)
+    }
+
     /// Whether the faults of its workload file, which the conditions replace, leave less than its runs are tested for.
-    pub(super) fn is_weakened_by_faults(&self) -> bool {
+    pub fn is_weakened_by_faults(&self) -> bool {
         let is_weaker = |answer: &Arc<Answer>| {
             answer.guarantee.promise.condition < self.workload.promise().condition
         };
@@ -377,9 +387,10 @@ impl Results {
         let reads = f64::from(mix.read) / f64::from(mix.read + mix.write + mix.cas);
         let wait = first.measured.typical_wait(None, reads, first.timeout, plan.is_simulated());
         let entry = Entry {
-            is_ruled_out: missed
-                .iter()
-                .any(|it| *it == Missed::Latency || plan.demands.stated.contains(it)),
+            is_ruled_out: row.is_stopped()
+                || missed
+                    .iter()
+                    .any(|it| *it == Missed::Latency || plan.demands.stated.contains(it)),
             missed,
             safety,
             changes: row.changes(),

@@ -50,7 +50,15 @@ impl ChoiceReport<'_> {
             [required(&plan.requirements()), Vec::from_iter(stale)].concat().join(", "),
         );
         let Some(best) = self.best() else {
-            let none = "use none of these: with each, reads can miss acknowledged writes. R + W > N prevents that";
+            let none = if plan
+                .rows
+                .iter()
+                .any(quorate_engine::campaigns::compare::Row::is_weakened_by_faults)
+            {
+                "use none of these: with each, the faults of the workload let reads miss acknowledged writes"
+            } else {
+                "use none of these: with each, reads can miss acknowledged writes. R + W > N prevents that"
+            };
             let is_too_slow = |it: &Placed| it.entry.missed.contains(&Missed::Latency);
             let is_weak =
                 self.ranking.len() > 1 && self.unmet().is_none() && !is_too_slow(&self.ranking[0]);

@@ -53,13 +53,21 @@ impl Choice<'_> {
 
     /// If no row meets the requirements that the user has stated, a sentence on the nearest.
     pub fn unmet(&self) -> Option<String> {
-        let stated = &self.compared.plan.demands.stated;
-        let misses = |placed: &Placed| placed.entry.missed.iter().any(|it| stated.contains(it));
+        let (stated, rows) = (&self.compared.plan.demands.stated, &self.compared.plan.rows);
+        // As in `explain`, any requirement includes that the cluster works now.
+        let is_stated = |placed: &Placed, missed: &Missed| {
+            stated.contains(missed)
+                || *missed == Missed::Failures
+                    && !stated.is_empty()
+                    && rows[placed.row].is_stopped()
+        };
+        let misses =
+            |placed: &Placed| placed.entry.missed.iter().any(|missed| is_stated(placed, missed));
         let first = self.ranking.first().filter(|_| self.ranking.iter().all(misses))?;
         let why: Vec<&str> = first
             .reasons
             .iter()
-            .filter(|(it, _)| stated.contains(it))
+            .filter(|(missed, _)| is_stated(first, missed))
             .map(|(_, why)| why.as_str())
             .collect();
         Some(format!(

@@ -34,6 +34,15 @@ impl Compared<'_> {
             return Headline::violated("No configuration meets the limit on latency", true);
         }
         let first = choice.ranking.first();
+        if let Some(stopped) = first.filter(|first| self.plan.rows[first.row].is_stopped()) {
+            return Headline::inconclusive(format!(
+                "no settings can be recommended, since {}",
+                reasons(stopped)
+            ));
+        }
+        let weakened = choice.ranking.iter().find(|placed| {
+            !placed.reasons.is_empty() && self.plan.rows[placed.row].is_weakened_by_faults()
+        });
         let is_gate = !self.plan.demands.stated.is_empty();
         if let Some(omission) = first
             .filter(|_| is_gate)
@@ -44,13 +53,17 @@ impl Compared<'_> {
         let text = match (self.regressions, choice.row()) {
             (Some(all), _) => format!("Passed: {}", all.summary()),
             (None, Some(_)) => format!("Recommended: {}", choice.name()),
-            (None, None) => match first.filter(|first| !first.reasons.is_empty()) {
-                Some(only) if is_gate => {
+            (None, None) => match (first.filter(|first| !first.reasons.is_empty()), weakened) {
+                (Some(only), _) if is_gate => {
                     format!("The stated requirements are met, although {}", reasons(only))
                 }
-                Some(only) if self.plan.rows[only.row].is_weakened_by_faults() => {
+                (_, Some(only)) if choice.ranking.len() == 1 => {
                     format!("{}; but {}", checked.text, reasons(only))
                 }
+                (_, Some(_)) => format!(
+                    "{}; but the faults of the workload, which were not injected, end these guarantees",
+                    checked.text
+                ),
                 _ => return checked,
             },
         };
