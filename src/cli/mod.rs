@@ -37,6 +37,7 @@ mod number;
 mod outcome;
 mod output;
 mod pod_fault;
+mod probe;
 mod progress;
 mod prove;
 mod question;
@@ -124,6 +125,8 @@ enum Command {
     Convert(convert::ConvertArgs),
     /// Validate a configuration: what does it guarantee, and which failures stop it?
     Explain(explain::ExplainArgs),
+    /// Measure how many replicas reads and writes really need.
+    Probe(probe::ProbeArgs),
     /// Explore every interleaving of a few operations.
     Prove(prove::ProveArgs),
     /// Run it every night: is anything worse than last night?
@@ -267,6 +270,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Verify(args) => verify::verify(&args),
         Command::Convert(args) => convert::convert(&args),
         Command::Explain(args) => explain::explain(&args),
+        Command::Probe(args) => probe::probe(&args, matches),
         Command::Prove(args) => prove::prove(&args),
         Command::Torture(args) => torture::torture(&args),
         Command::Calibrate(args) => calibrate::calibrate(&args),

@@ -1,4 +1,4 @@
-//! The options that say which cluster is tested and how, for `run` and `torture`.
+//! The options that say which cluster is tested and how, for `run`, `torture` and `probe`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -116,6 +116,9 @@ pub(super) struct TargetArgs {
     /// stale-read.
     #[arg(long, value_name = "OUTCOME")]
     pub(super) expect: Option<String>,
+    /// Whether `--consistency linearizable` is a requirement even if it stands alone.
+    #[arg(skip)]
+    always_requires: bool,
 }
 
 /// A workload with the options applied.
@@ -202,6 +205,11 @@ impl TargetArgs {
             .then(|| "promise".to_owned())
     }
 
+    /// The same for a probe, which contacts no cluster that already runs.
+    pub(super) fn for_probe(&self) -> Self {
+        Self { dry_run: true, always_requires: true, ..self.clone() }
+    }
+
     /// Whether `--nemesis none` was given.
     pub(super) fn has_no_faults(&self) -> bool {
         self.nemesis.as_ref().is_some_and(|faults| faults == &["none"])
@@ -240,6 +248,7 @@ impl TargetArgs {
         }
         // Alone, this asks the run for a counterexample, and scripts rely on that run.
         if model == Some(RequiredModel::Condition(Condition::Linearizable))
+            && !self.always_requires
             && !self.tolerance.is_any()
             && self.clients_in.is_none()
         {

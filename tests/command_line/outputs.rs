@@ -23,6 +23,7 @@ fn call_of(command: &str) -> &'static str {
         "explain" => "explain etcd",
         "measure" => "measure --connect redis://127.0.0.1:1",
         "merge" => "merge stored/campaigns/shard-1 --archive merged",
+        "probe" => "probe",
         "prove" => "prove --r 1 --w 1",
         "recommend" => "recommend etcd",
         "regress" => "regress stored/archive/findings",

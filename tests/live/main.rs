@@ -19,6 +19,7 @@ mod objects;
 mod own_quorums;
 mod own_server;
 mod parity;
+mod probe;
 mod remote;
 mod retries;
 #[path = "../command_line/shell.rs"]

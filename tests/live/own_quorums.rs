@@ -12,7 +12,7 @@ use super::shell::{Shell, project, read_json};
 const SHORT: &str = "--rate 60 --clients 3 --duration 2s --seed 1";
 
 /// A directory with the files of a folder of the project.
-fn copy_of(folder: &str) -> Shell {
+pub(super) fn copy_of(folder: &str) -> Shell {
     let shell = Shell::new();
     for file in
         fs::read_dir(project(folder)).expect("it exists").flatten().filter(|it| it.path().is_file())

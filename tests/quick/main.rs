@@ -11,6 +11,7 @@ mod judgement;
 mod objects;
 mod one_question;
 mod ordered;
+mod probe;
 mod protocol;
 mod quorum;
 mod random_quorum;

@@ -17,7 +17,7 @@ use super::terminal::columns;
 const TASKS: [(&str, &[&str]); 6] = [
     ("The three jobs", &["explain", "torture", "compare"]),
     ("First steps", &["init", "run", "report"]),
-    ("Choose settings", &["recommend", "measure", "prove"]),
+    ("Choose settings", &["recommend", "measure", "probe", "prove"]),
     ("After a night or a failure", &["shrink", "replay", "regress", "merge", "serve", "calibrate"]),
     ("Check recorded histories", &["check", "verify", "convert"]),
     ("Set up", &["systems", "workloads", "doctor", "certificates", "completions"]),
@@ -61,7 +61,7 @@ const SUBJECTS: [(&str, &str); 21] = [
     ("Runs", "runs jobs shard seed_from calibration mutants max_runs"),
     ("Many nights", "archive label known regressions max_size max_age"),
     ("Real systems and external programs", "run_time shrink_runs bugs"),
-    ("Limits", "time_limit time rounds depth states memory budget"),
+    ("Limits", "time_limit time timeout rounds depth states memory budget"),
     (
         "Result",
         "condition expect until_violation record_only store into save certificate csv raw html svg hdr baseline tolerance max_rounds junit \

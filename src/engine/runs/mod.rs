@@ -2,6 +2,7 @@
 
 pub mod judge;
 pub mod life;
+pub mod probe;
 pub mod record;
 pub mod replay;
 pub mod run;

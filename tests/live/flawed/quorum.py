@@ -8,11 +8,18 @@ QUORATE_FLAW selects a mistake:
 - `delete-comes-back`: the compaction at startup drops tombstones, although another replica may have missed the delete.
 - `no-write-back`: a read returns a value that fewer than W replicas may have.
 - `sloppy-quorum`: a quorum shrinks to the replicas that can be reached.
+- `silence-counts`: a replica that does not answer in time counts as an empty one.
+- `first-reply-wins`: a read ignores the versions, and takes the first value that arrives.
+- `wall-clock`: the version of a write is the time of its coordinator.
+- `wall-clock-no-write-back`: both of these mistakes.
+- `no-tie-break`: concurrent writes get equal versions, and each replica keeps the first.
+- `no-sync`: a replica answers before the data is on its disk.
 """
 
 import asyncio
 import itertools
 import json
+import time
 from collections import Counter
 from typing import Any
 
@@ -20,6 +27,7 @@ from common import (
     INCARNATION,
     MAJORITY,
     MEMBERS,
+    PEER_TIMEOUT,
     PEERS,
     Journal,
     Json,
@@ -33,7 +41,17 @@ from common import (
     spawn,
 )
 
-FLAW = chosen_flaw("delete-comes-back", "no-write-back", "sloppy-quorum")
+FLAW = chosen_flaw(
+    "delete-comes-back",
+    "no-write-back",
+    "sloppy-quorum",
+    "silence-counts",
+    "first-reply-wins",
+    "wall-clock",
+    "wall-clock-no-write-back",
+    "no-tie-break",
+    "no-sync",
+)
 # A repair sends all data in one message.
 REPAIR_TIMEOUT = 3.0
 
@@ -83,7 +101,8 @@ class Replica:
             case _:
                 raise ValueError(f"unknown message: {name}")
         # Any reply may depend on cells that another request has yet to sync.
-        await self.journal.sync_together()
+        if FLAW != "no-sync":
+            await self.journal.sync_together()
         return reply
 
 
@@ -101,12 +120,14 @@ class Coordinator:
         for request in requests:
             spawn(request).add_done_callback(outcomes.put_nowait)
         replies: list[Json] = []
-        reachable = len(MEMBERS)
+        reachable, begun = len(MEMBERS), time.monotonic()
         while len(replies) < needed:
-            if (reply := (await outcomes.get()).result()) is None:
-                reachable -= 1
-            else:
+            if (reply := (await outcomes.get()).result()) is not None:
                 replies.append(reply)
+            elif FLAW == "silence-counts" and time.monotonic() - begun >= PEER_TIMEOUT:
+                replies.append({})
+            else:
+                reachable -= 1
             if FLAW == "sloppy-quorum":
                 needed = min(needed, reachable)
             if reachable < needed:
@@ -117,19 +138,21 @@ class Coordinator:
         """Returns the values of the key's cells, except for a tombstone."""
         replies = await self.broadcast("query", {"key": key}, r)
         cells: Cells = {}
-        for reply in replies:
+        for reply in replies[:1] if FLAW == "first-reply-wins" else replies:
             merge(cells, reply)
-        if cells and replies.count(cells) < w and FLAW != "no-write-back":
+        if cells and replies.count(cells) < w and not FLAW.endswith("no-write-back"):
             await self.store(key, cells, w)
         return [value for _, value in cells.values() if value is not None]
 
     async def write(self, key: str, value: str | None, r: int, w: int) -> Response:
+        if FLAW.startswith("wall-clock"):
+            return await self.store(key, {REGISTER: [[time.time_ns(), INCARNATION], value]}, w)
         try:
             replies = await self.broadcast("query", {"key": key}, r)
         except NoQuorumError:
             return 503, "nothing was stored"
         highest = max((reply[REGISTER][0][0] for reply in replies if reply), default=0)
-        version = [highest + 1, INCARNATION, next(self.serials)]
+        version = [highest + 1] if FLAW == "no-tie-break" else [highest + 1, INCARNATION, next(self.serials)]
         return await self.store(key, {REGISTER: [version, value]}, w)
 
     async def store(self, key: str, cells: Cells, w: int) -> Response:

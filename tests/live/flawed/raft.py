@@ -8,6 +8,7 @@ QUORATE_FLAW selects a mistake:
 - `snapshot-lacks-writes`: the leader sends its last snapshot, but labels it with the index that it has applied by now.
 - `forgotten-vote`: a restart recovers the term, but not the vote.
 - `one-stale-node`: the last member answers a read from its own state if no leader answers.
+- `endless-lease`: a node answers reads from its own state for as long as it takes itself for the leader.
 """
 
 import asyncio
@@ -38,7 +39,7 @@ from common import (
     spawn,
 )
 
-FLAW = chosen_flaw("applied-twice", "snapshot-lacks-writes", "forgotten-vote", "one-stale-node")
+FLAW = chosen_flaw("applied-twice", "snapshot-lacks-writes", "forgotten-vote", "one-stale-node", "endless-lease")
 ELECTION_TIMEOUT = (0.3, 0.6)
 HEARTBEAT = 0.05
 # Shorter than the timeout of Quorate's clients.
@@ -378,6 +379,8 @@ class Frontend:
         try:
             async with asyncio.timeout(REQUEST_TIMEOUT):
                 while True:
+                    if FLAW == "endless-lease" and self.raft.leader == ADDRESS and command["op"] == "read":
+                        return self.raft.machine.read(command["key"])
                     if self.raft.leader:
                         failure = UNKNOWN
                         if response := await self.forward(self.raft.leader, command):

@@ -385,12 +385,20 @@ impl DatabaseSettings<'_> {
     /// The fewest nodes that serve a read and a write, for the clients of the first region.
     #[doc(hidden)]
     pub fn smallest_quorums(&self) -> Option<(usize, usize)> {
+        self.smallest(|rules| &rules.reads).zip(self.smallest(|rules| &rules.writes))
+    }
+
+    /// The fewest nodes that have a write when it is acknowledged.
+    pub(crate) fn fewest_holders(&self) -> Option<usize> {
+        self.smallest(|rules| &rules.holders)
+    }
+
+    fn smallest(&self, formula: fn(&Rules) -> &Formula) -> Option<usize> {
         let topology = self.topology();
         let rules = self.on(&topology, &self.placement(&topology).ok()?, |layout| {
             layout.sample(&layout.client_regions()[0])
         })?;
-        let size = |formula: &Formula| Some(formula.dual().smallest_blocking_set()?.len());
-        size(&rules.reads).zip(size(&rules.writes))
+        Some(formula(&rules).dual().smallest_blocking_set()?.len())
     }
 
     /// Like [`survived`](Self::survived), for one replica set on these nodes while all are up.

@@ -1,0 +1,216 @@
+//! What the settings of a cluster declare, and which experiments it allows.
+
+use quorate_checker::Anomaly;
+
+use super::experiments::{Experiment, SKEW};
+use super::verdict::{Observation, Probed, Property, QuorumSize};
+use crate::databases::settings::DatabaseConfig;
+use crate::explain::Options;
+use crate::model::generator::{Mix, Writers};
+use crate::model::nemesis::{Directions, FaultKind, FaultSchedule, Targets};
+use crate::model::promise::Condition;
+use crate::model::protocol::Protocol;
+use crate::runs::judge::Headline;
+use crate::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
+use crate::workloads::{DurabilityPromise, RunSpec};
+use crate::worlds::Target;
+use crate::worlds::live::{can_skew_clocks, missing_for_own_disks};
+
+/// Many stores give up on a replica after 5 or 10 seconds, and only then take their dangerous path.
+const TIMEOUT: Nanos = 12 * SECOND;
+/// The number of keys in a round of operations. With more nodes than replicas, only some keys are on the nodes that run.
+const KEYS: u32 = 8;
+const KEYS_IF_SPREAD: u32 = 32;
+
+/// A probe that is about to begin.
+#[derive(Debug, Clone)]
+pub struct Plan {
+    /// The cluster, prepared for the faults of all experiments.
+    pub workload: RunSpec,
+    /// For how long a refused operation is repeated, so that failure detectors and elections have their time.
+    pub(super) retry_time: Nanos,
+    /// The time in which a signal or a message arrives.
+    pub(super) settling: Nanos,
+    /// The time after which a lost message is rarely sent again, and a program has noticed that its clock was set.
+    pub(super) expiry: Nanos,
+    sizes: [QuorumSize; 2],
+    properties: Vec<Property>,
+}
+
+impl Plan {
+    /// Plans a probe of the cluster of a workload. Its clients wait for `timeout`, if that is given.
+    pub fn new(workload: &RunSpec, timeout: Option<Nanos>) -> Result<Self, String> {
+        workload.need_registers("a probe").map_err(|error| error.to_string())?;
+        if workload.target.is_existing() {
+            return Err("a probe takes the quorum away, so it only tests a cluster that Quorate starts; expected --system, or a file with [server]".to_owned());
+        }
+        if workload.runbook().is_some() && workload.has_store_events() {
+            return Err("the runbook changes the cluster, but a probe has steps of its own; expected a workload without it".to_owned());
+        }
+        let mut workload = without_load(workload);
+        let settings = settings_of(&workload);
+        let choice = settings.as_ref().and_then(|settings| settings.choice().ok());
+        let nodes = workload.config.n;
+        let is_spread = choice.map_or(nodes > 3, |choice| choice.n() < nodes);
+        workload.clients.count =
+            2 * u32::from(nodes).max(if is_spread { KEYS_IF_SPREAD } else { KEYS });
+        let least = if workload.is_real() { TIMEOUT } else { 0 };
+        let timeout = timeout.unwrap_or(workload.sim.timeout.max(least));
+        workload.sim.timeout = timeout;
+        let (retry_time, settling, expiry) = if workload.is_real() {
+            (2 * timeout, 200 * MILLISECOND, 1500 * MILLISECOND)
+        } else {
+            (30 * timeout, timeout, 2 * timeout)
+        };
+        let properties = Experiment::ALL.map(|experiment| experiment.planned(&workload)).to_vec();
+        let sizes =
+            settings.and_then(|settings| declared_sizes(&workload, &settings)).unwrap_or_default();
+        for property in
+            properties.iter().filter(|property| property.observation == Observation::NotReached)
+        {
+            property.experiment.add_to(&mut workload);
+        }
+        Ok(Self { workload, retry_time, settling, expiry, sizes, properties })
+    }
+
+    /// The result before any experiment.
+    pub(super) fn unmeasured(&self) -> Probed {
+        let (workload, [reads, writes]) = (&self.workload, self.sizes.clone());
+        Probed {
+            workload: workload.name.clone(),
+            is_simulated: !workload.is_real(),
+            nodes: workload.config.n.into(),
+            reads,
+            writes,
+            properties: self.properties.clone(),
+            gaps: Vec::new(),
+            limit: format!(
+                "what the store does after an operation has waited for {}, or a fault has lasted for {} (--timeout)",
+                show_duration(workload.sim.timeout),
+                show_duration(self.retry_time)
+            ),
+            accusation: Headline::accusation(std::slice::from_ref(workload)),
+            lacks_quorums: workload.own_server().is_some_and(|server| server.quorums.is_none())
+                && workload.real().is_some_and(|real| !real.has_leader()),
+        }
+    }
+}
+
+/// The same cluster, with plain reads and writes by all clients, and without faults.
+fn without_load(workload: &RunSpec) -> RunSpec {
+    let mut workload = workload.clone();
+    (workload.script, workload.lifecycle.runbook) = (None, None);
+    workload.nemesis.clear();
+    workload.lifecycle.deletes = 0;
+    workload.clients.registers.mix = Mix { read: 1, write: 1, cas: 0 };
+    workload.clients.registers.writers = Writers::All;
+    workload
+}
+
+fn settings_of(workload: &RunSpec) -> Option<DatabaseConfig> {
+    let deployment = Options::of_run(workload)?.deployment().ok()?;
+    deployment.config(deployment.datasets.first()?).ok()
+}
+
+/// Those of reads and of writes.
+fn declared_sizes(workload: &RunSpec, settings: &DatabaseConfig) -> Option<[QuorumSize; 2]> {
+    let choice = settings.choice().ok()?;
+    let (config, (reads, writes)) = (choice.config().ok()?, choice.smallest_quorums()?);
+    let declared = match config.quorum_sizes() {
+        Some([_, r, w]) => [Some(reads.min(r.into())), Some(writes.min(w.into()))],
+        // A leader may answer alone while its lease lasts, and a sloppy coordinator may count its own hints.
+        // Where writes go on with fewer nodes than usually hold them, their number is not fixed.
+        None => [None, choice.fewest_holders().filter(|holders| *holders <= writes)],
+    };
+    // Elsewhere it matters which nodes run, and the probe takes them away in only one order.
+    let any_nodes_suffice = config.quorum_sizes().is_some()
+        && config.system.is_none()
+        && config.data_centres.is_empty()
+        && config.byzantine == 0
+        && choice.n() == workload.config.n;
+    Some([(declared[0], reads), (declared[1], writes)].map(|(declared, sufficient)| QuorumSize {
+        declared,
+        sufficient: any_nodes_suffice.then_some(sufficient),
+        fewest: None,
+    }))
+}
+
+impl Experiment {
+    /// The guarantee is that of a run with the same faults, so a probe and `explain` cannot disagree on it.
+    fn planned(self, cluster: &RunSpec) -> Property {
+        let mut workload = cluster.clone();
+        self.add_to(&mut workload);
+        let obstacle = self.obstacle(&workload);
+        let condition = workload.promise().condition;
+        let is_current = condition.forbids(Anomaly::StaleRead);
+        let is_declared = match self {
+            // Each node may show its client another one of the siblings.
+            Self::Ties => {
+                is_current
+                    && workload
+                        .modelled_config()
+                        .is_none_or(|config| config.protocol != Protocol::Siblings)
+            }
+            Self::Overwrite | Self::Delete | Self::Lease | Self::Clocks => is_current,
+            Self::WriteBack => condition == Condition::Linearizable,
+            Self::PowerCut => {
+                is_current
+                    || workload.durability().promise == DurabilityPromise::Guaranteed
+                        && workload.reads_reach_every_replica()
+            }
+        };
+        let observation = obstacle.map_or(Observation::NotReached, Observation::Skipped);
+        Property { experiment: self, is_declared, observation }
+    }
+
+    /// Gives a workload the faults and operations of this experiment.
+    fn add_to(self, workload: &mut RunSpec) {
+        let faults: &[(&'static FaultKind, u64)] = match self {
+            Self::Ties => &[],
+            Self::Overwrite | Self::Delete | Self::WriteBack => &[(&FaultKind::PARTITION, 0)],
+            Self::Lease => &[(&FaultKind::PARTITION, 0), (&FaultKind::PAUSE, 0)],
+            Self::Clocks => &[(&FaultKind::CLOCK_SKEW, SKEW)],
+            Self::PowerCut => &[(&FaultKind::CRASH, 1)],
+        };
+        for &(kind, value) in faults {
+            if !workload.has_fault(kind) {
+                workload.nemesis.push(FaultSchedule {
+                    kind,
+                    targets: Targets::of(kind.usual, false, false),
+                    value,
+                    interval: workload.sim.timeout,
+                    duration: workload.sim.timeout,
+                    at_message: false,
+                    directions: Directions::NONE,
+                });
+            }
+        }
+        workload.lifecycle.deletes += u32::from(self == Self::Delete);
+        workload.prepare_for_faults();
+    }
+
+    /// Why the experiment is impossible, as a clause.
+    fn obstacle(self, workload: &RunSpec) -> Option<String> {
+        let why = match (self, &workload.target) {
+            (Self::Delete, _) => workload.lacks_deletes().map(|_| "these clients cannot delete"),
+            (Self::Lease, _) if workload.config.n == 1 => Some("there is only one node"),
+            (Self::Clocks | Self::PowerCut, Target::Program(_)) => {
+                Some("that needs a table [server]")
+            }
+            (Self::Clocks, Target::Installed(real)) => real
+                .system
+                .db
+                .clock_skew_unsupported()
+                .or(real.has_leader().then_some("a leader orders the writes"))
+                .or_else(|| (!can_skew_clocks()).then_some("libfaketime is not installed")),
+            (Self::PowerCut, _) if workload.fault_that_clears_memory().is_some() => {
+                Some("the data is only in memory")
+            }
+            (Self::PowerCut, Target::Installed(_)) => {
+                return missing_for_own_disks().map(|missing| format!("that needs {missing}"));
+            }
+            _ => None,
+        };
+        why.map(str::to_owned)
+    }
+}
