@@ -183,10 +183,12 @@ impl CompareArgs {
             let size = workload.database.as_ref().map(|database| database.choice().size());
             let is_for_reference =
                 has_database && !has_protocols && deployment.is_none() && !before_0_2();
-            let deployment = deployment.map_or_else(|| deployment_of(&workload), Ok)?;
-            let row = Row { size, is_for_reference, ..Row::new(workload, zones) }
-                .explained(&deployment, &question)
-                .map_err(Error::msg)?;
+            let mut row = Row { size, is_for_reference, ..Row::new(workload, zones) };
+            // A plan shows no guarantees, and those of thousands of quorums take seconds.
+            if deployment.is_some() || !self.dry_run {
+                let deployment = deployment.map_or_else(|| deployment_of(&row.workload), Ok)?;
+                row = row.explained(&deployment, &question).map_err(Error::msg)?;
+            }
             if self.is_paced() { Ok(row) } else { self.load.finish(&base, row) }
         };
         all.into_iter().map(row).collect()
