@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::EventKind;
 
 use super::{Plan, Watch};
+use crate::databases::live::RealCluster;
 use crate::model::client::{Action, Operation, classify};
 use crate::model::nemesis::{Change, Fault, FaultKind, Link, targets_in_words};
 use crate::model::protocol::{Key, NodeId, Value};
@@ -149,8 +150,12 @@ impl<'p, 'f> Driver<'p, 'f> {
         let nodes: Vec<NodeId> = (0..self.plan.workload.config.n).collect();
         self.connect_only(&nodes)?;
         self.end_faults()?;
-        if let Some(servers) = self.world.servers() {
-            servers.expect_ready();
+        let has_leader = self.plan.workload.real().is_some_and(RealCluster::has_leader);
+        match self.world.servers() {
+            // To be ready, a node may need the role with which it was started, and a failover has changed that.
+            Some(servers) if has_leader => servers.expect_healthy(),
+            Some(servers) => servers.expect_ready(),
+            None => {}
         }
         self.settle()?;
         let (begun, before) = (self.now(), self.writers.len().max(1));
