@@ -244,7 +244,7 @@ fn lease(driver: &mut Driver<'_, '_>) -> Observed {
 }
 
 /// Writes through a fast clock, and then through a right one.
-fn clocks(driver: &mut Driver<'_, '_>) -> Observed {
+pub(super) fn clocks(driver: &mut Driver<'_, '_>) -> Observed {
     let [fast, right, ..] = driver.writers[..] else {
         return Ok(skipped("only one node accepts writes"));
     };

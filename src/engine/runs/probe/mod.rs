@@ -9,7 +9,7 @@ mod plan;
 mod sizes;
 mod verdict;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Error, Result};
 
 use self::driver::{Driver, Stop};
 pub use self::experiments::Experiment;
@@ -20,9 +20,9 @@ use super::record::Recorder;
 use super::run::start_world;
 use super::store::{RunDir, workload_file};
 use crate::support::rng::Seed;
+use crate::worlds::WorldKind;
 use crate::worlds::live::RunPaths;
 use crate::worlds::sim::{Detail, Simulation};
-use crate::worlds::{World, WorldKind};
 
 /// Gets the name of the current experiment again and again, and returns whether the probe goes on.
 pub type Watch<'w> = &'w dyn Fn(&str) -> bool;
@@ -39,6 +39,54 @@ impl Plan {
         paths: &RunPaths,
         watch: Watch<'_>,
     ) -> Result<Probed> {
+        let mut probed = self.on_cluster(kind, dir, paths, watch, measure_all)?;
+        let clocks = probed
+            .properties
+            .iter_mut()
+            .find(|property| self.needs_own_cluster(property.experiment));
+        if let Some(clocks) = clocks.filter(|clocks| {
+            clocks.observation == Observation::NotReached && probed.gaps.is_empty()
+        }) {
+            let dir = RunDir::create_at(&dir.file("clocks"));
+            match dir.and_then(|dir| self.with_skew().test_clocks(kind, &dir, paths, watch)) {
+                Ok(observation) => clocks.observation = observation,
+                Err(_) if paths.cancel.is_requested() => probed.gaps.push("interrupted".to_owned()),
+                Err(error) => {
+                    clocks.observation =
+                        Observation::Skipped(format!("with libfaketime, {}", error.root_cause()))
+                }
+            }
+        }
+        Ok(probed)
+    }
+
+    fn test_clocks(
+        &self,
+        kind: WorldKind,
+        dir: &RunDir,
+        paths: &RunPaths,
+        watch: Watch<'_>,
+    ) -> Result<Observation> {
+        let paths = RunPaths {
+            cancel: paths.cancel,
+            ..RunPaths::new(paths.program.clone(), dir.path().to_owned())
+        };
+        let observed = self.on_cluster(kind, dir, &paths, watch, |driver| {
+            driver.begin(Experiment::Clocks.property())?;
+            experiments::clocks(driver)
+        })?;
+        observed.map_err(|Stop(why)| Error::msg(why))
+    }
+
+    /// Starts a cluster for some work, and stops it afterwards.
+    fn on_cluster<T>(
+        &self,
+        kind: WorldKind,
+        dir: &RunDir,
+        paths: &RunPaths,
+        watch: Watch<'_>,
+        work: fn(&mut Driver<'_, '_>) -> T,
+    ) -> Result<T> {
         let workload = &self.workload;
         dir.replace("workload.toml", |out| {
             out.write_all(workload_file::text(workload, None).as_bytes())
@@ -49,16 +97,22 @@ impl Plan {
             _ => start_world(paths, kind, workload, SEED)
                 .with_context(|| format!("the logs are in {}", dir.path().display()))?,
         };
-        let probed = self.carry_out(&mut *world, Recorder::new(Some(&mut history)), watch);
+        let result =
+            work(&mut Driver::new(self, &mut *world, Recorder::new(Some(&mut history)), watch));
         if let Err(error) = history.finish() {
             tracing::warn!("cannot write the history: {error}");
         }
-        Ok(probed)
+        Ok(result)
     }
 
     /// Probes a simulated cluster, and stores nothing.
     pub fn simulate(&self, seed: Seed) -> Probed {
-        self.carry_out(&mut self.simulation(seed), Recorder::new(None), &|_| true)
+        measure_all(&mut Driver::new(
+            self,
+            &mut self.simulation(seed),
+            Recorder::new(None),
+            &|_| true,
+        ))
     }
 
     fn simulation(&self, seed: Seed) -> Simulation {
@@ -66,14 +120,13 @@ impl Plan {
         let (config, clients) = (workload.config.clone(), workload.clients.count);
         Simulation::detailed(config, &workload.sim, seed, Detail::History, clients)
     }
+}
 
-    fn carry_out(&self, world: &mut dyn World, recorder: Recorder<'_>, watch: Watch<'_>) -> Probed {
-        let mut driver = Driver::new(self, world, recorder, watch);
-        let mut probed = self.unmeasured();
-        let stop = series(&mut driver, &mut probed).err();
-        probed.gaps.extend(driver.unwritten_value().into_iter().chain(stop.map(|Stop(why)| why)));
-        probed
-    }
+fn measure_all(driver: &mut Driver<'_, '_>) -> Probed {
+    let mut probed = driver.plan.unmeasured();
+    let stop = series(driver, &mut probed).err();
+    probed.gaps.extend(driver.unwritten_value().into_iter().chain(stop.map(|Stop(why)| why)));
+    probed
 }
 
 /// Nodes are only killed at the end, since a store that keeps its data in memory may not come back.
@@ -82,7 +135,9 @@ fn series(driver: &mut Driver<'_, '_>, probed: &mut Probed) -> Result<(), Stop> 
     sizes::measure(driver, Absence::Silent, probed)?;
     let sizes = [&probed.reads, &probed.writes].map(|size| size.measured().unwrap_or(probed.nodes));
     for property in &mut probed.properties {
-        if property.observation == Observation::NotReached {
+        if property.observation == Observation::NotReached
+            && !driver.plan.needs_own_cluster(property.experiment)
+        {
             driver.begin(property.experiment.property())?;
             property.observation = property.experiment.run(driver, sizes)?;
         }

@@ -10,6 +10,7 @@ use crate::model::generator::{Mix, Writers};
 use crate::model::nemesis::{Directions, FaultKind, FaultSchedule, Targets};
 use crate::model::promise::Condition;
 use crate::model::protocol::Protocol;
+use crate::model::runbook::Runbook;
 use crate::runs::judge::Headline;
 use crate::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use crate::workloads::{DurabilityPromise, RunSpec};
@@ -25,7 +26,7 @@ const KEYS_IF_SPREAD: u32 = 32;
 /// A probe that is about to begin.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// The cluster, prepared for the faults of all experiments.
+    /// The cluster, prepared for the faults of the experiments.
     pub workload: RunSpec,
     /// For how long a refused operation is repeated, so that failure detectors and elections have their time.
     pub(super) retry_time: Nanos,
@@ -44,8 +45,8 @@ impl Plan {
         if workload.target.is_existing() {
             return Err("a probe takes the quorum away, so it only tests a cluster that Quorate starts; expected --system, or a file with [server]".to_owned());
         }
-        if workload.runbook().is_some() && workload.has_store_events() {
-            return Err("the runbook changes the cluster, but a probe has steps of its own; expected a workload without it".to_owned());
+        if workload.runbook().and_then(Runbook::first_factor).is_some() {
+            return Err("the runbook sets the number of replicas, but a probe has steps of its own; expected a workload without it".to_owned());
         }
         let mut workload = without_load(workload);
         let settings = settings_of(&workload);
@@ -65,12 +66,29 @@ impl Plan {
         let properties = Experiment::ALL.map(|experiment| experiment.planned(&workload)).to_vec();
         let sizes =
             settings.and_then(|settings| declared_sizes(&workload, &settings)).unwrap_or_default();
-        for property in
-            properties.iter().filter(|property| property.observation == Observation::NotReached)
-        {
-            property.experiment.add_to(&mut workload);
+        let mut plan = Self { workload, retry_time, settling, expiry, sizes, properties };
+        for Property { experiment, observation, .. } in &plan.properties {
+            if *observation == Observation::NotReached && !plan.needs_own_cluster(*experiment) {
+                experiment.add_to(&mut plan.workload);
+            }
         }
-        Ok(Self { workload, retry_time, settling, expiry, sizes, properties })
+        Ok(plan)
+    }
+
+    /// libfaketime breaks some programs, such as those that sleep in Python 3.11. Their errors would hide other flaws.
+    pub(super) fn needs_own_cluster(&self, experiment: Experiment) -> bool {
+        experiment == Experiment::Clocks && self.workload.is_real()
+    }
+
+    /// The plan for that cluster.
+    pub(super) fn with_skew(&self) -> Self {
+        let mut workload = without_load(&self.workload);
+        Experiment::Clocks.add_to(&mut workload);
+        if workload.own_server().is_some() {
+            workload.live.start_timeout =
+                workload.live.start_timeout.min(self.retry_time.max(TIMEOUT));
+        }
+        Self { workload, ..self.clone() }
     }
 
     /// The result before any experiment.
