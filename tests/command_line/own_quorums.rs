@@ -76,9 +76,10 @@ fn drawn_descriptions_guarantee_what_their_quorums_do_and_their_models_keep_it()
             .replace("level=", "--r ")
             .replace("mode=", "--mode ")
             .replace("cache", "--set cache");
-        let run = shell
-            .quorate(&format!("run s.toml --world sim {options} --ops 500 --seed {seed} --json"))
-            .json();
+        let called = shell
+            .quorate(&format!("run s.toml --world sim {options} --ops 500 --seed {seed} --json"));
+        assert_eq!(called.err.contains("stand in for replicas"), is_sloppy, "{called:?}");
+        let run = super::shell::read_json(called.out.as_bytes());
         assert!(
             run["promise"]["condition"] == row["guaranteed"] && run["judgement"] != "broken",
             "{text}\n{run}"
