@@ -53,7 +53,7 @@ impl Plan {
                 Err(_) if paths.cancel.is_requested() => probed.gaps.push("interrupted".to_owned()),
                 Err(error) => {
                     clocks.observation =
-                        Observation::Skipped(format!("with libfaketime, {}", error.root_cause()))
+                        Observation::Skipped(format!("with libfaketime, {}", error.root_cause()));
                 }
             }
         }
