@@ -10,7 +10,9 @@ use serde_json::{Value as Json, json};
 use super::bucket::{self, STREAM};
 use super::connection::Connection;
 use super::registers::{GET, NO_MESSAGE};
-use super::{CLIENTS, Nats, SYNCED, elected, is_alone, items, servers, status};
+use super::{
+    CLIENTS, MONITORING, Nats, SYNCED, elected, is_alone, items, monitor, servers, status,
+};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::internals::{
     CampaignScale, Internals, Rollover, ServerSetting, SnapshotTransfer, pending,
@@ -19,6 +21,7 @@ use crate::databases::live::capabilities::{Maintain, MemberRequest, Replica, Rep
 use crate::databases::live::{Cluster, Pending};
 use crate::model::nemesis::{Cause, FaultKind, Maintenance, Moment, Trigger};
 use crate::model::protocol::NodeId;
+use crate::support::time::SECOND;
 
 /// How often the leader is asked to step down for a server, and how long that server is watched each time.
 const STEP_DOWNS_MAX: u32 = 6;
@@ -126,20 +129,53 @@ async fn lead(cluster: &Cluster, node: NodeId) -> io::Result<()> {
     Err(io::Error::other("it does not become the leader of the stream"))
 }
 
+/// Whether the leader has just heard from a replica. `active` is 0 if it never has.
+fn is_in_contact(replica: &Json) -> bool {
+    let silence = replica["active"].as_u64().unwrap_or(0);
+    replica["offline"] != true && (1..3 * SECOND).contains(&silence)
+}
+
+/// The position of a server that lags. Its sequence number also stands still while it truncates its Raft log, entry by
+/// entry. So the position includes the end of that log.
+async fn lagging_replica(
+    cluster: &Cluster,
+    node: NodeId,
+    leader_state: &Json,
+) -> io::Result<Replica> {
+    let last = own_stream(cluster, node).await?["state"]["last_seq"].as_u64().unwrap_or(0);
+    // Old servers lack this page.
+    let accounts = monitor(cluster.node(node).at(MONITORING), "/raftz?acc=%24G").await;
+    let accounts = accounts.unwrap_or_default();
+    let groups = accounts["$G"].as_object().into_iter().flat_map(|groups| groups.iter());
+    let mut of_streams = groups.filter(|(name, _)| name.starts_with("S-"));
+    match of_streams.next().and_then(|(_, group)| group["pindex"].as_u64()) {
+        Some(index) if Some(last) < leader_state["last_seq"].as_u64() => {
+            Ok(Replica::behind(format!("the sequence number {last} and the Raft index {index}")))
+        }
+        _ => Err(io::Error::other(format!("it lags at the sequence number {last}"))),
+    }
+}
+
 /// All messages of a server. Only a leader can be asked for its own, so the server is made the leader first.
 async fn replica(cluster: &Cluster, node: NodeId) -> io::Result<Option<Replica>> {
     let mut server = Connection::open(&cluster.node(node).endpoint(CLIENTS)).await?;
-    let group = bucket::ask(&mut server, "INFO", "").await?["cluster"].take();
+    let mut info = bucket::ask(&mut server, "INFO", "").await?;
+    let group = info["cluster"].take();
     if bucket::replicas(cluster) < cluster.nodes.len() && !servers(&group).contains(&server.name())
     {
         return Ok(None);
     }
+    let lagging: Vec<&Json> = items(&group["replicas"])
+        .filter(|replica| replica["current"] != true && replica["lag"].as_u64() > Some(0))
+        .collect();
     // Such a server cannot lead. Asking it to would only leave the stream without a leader, and hold up its recovery.
-    let own = items(&group["replicas"])
-        .find(|replica| replica["name"] == server.name() && replica["current"] != true);
-    // It is never called stuck. Its sequence number also stands still while it truncates its Raft log, entry by entry.
-    if let Some(lag @ 1..) = own.and_then(|replica| replica["lag"].as_u64()) {
-        return Err(io::Error::other(format!("it lags by {lag} entries")));
+    if lagging.iter().any(|replica| replica["name"] == server.name()) {
+        return lagging_replica(cluster, node, &info["state"]).await.map(Some);
+    }
+    // A new leader would make the other server begin its catch-up anew.
+    if let Some(other) = lagging.iter().find(|replica| is_in_contact(replica)) {
+        let name = other["name"].as_str().unwrap_or("another server");
+        return Err(io::Error::other(format!("it can only be read once {name} has caught up")));
     }
     lead(cluster, node).await?;
     let last = own_stream(cluster, node).await?["state"]["last_seq"].take();
