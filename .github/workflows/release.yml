@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 publishes the binaries and the image.
+# A tag with `v` and the version publishes the binaries and the image.
 name: release
 on:
   push:

@@ -7,7 +7,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
-      - uses: YOUR-ORG/quorate/.github/actions/install@v0.2.0
+      - uses: YOUR-ORG/quorate/.github/actions/install@main
       - run: docker compose -f workloads/existing/compose.yaml up --detach
       - name: test
         run: sudo "$(command -v quorate)" run workloads/existing/redis.toml --seed "$GITHUB_RUN_ID" --store runs

@@ -4,7 +4,7 @@ on:
 permissions: { actions: read, contents: read }
 jobs:
   night:
-    uses: YOUR-ORG/quorate/.github/workflows/night.yml@v0.2.0
+    uses: YOUR-ORG/quorate/.github/workflows/night.yml@main
     with:
       workloads: consistency/*.toml
       known: known-findings.toml

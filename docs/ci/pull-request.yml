@@ -12,6 +12,6 @@ jobs:
         with:
           ref: ${{ github.event.pull_request.base.sha }}
           path: .base
-      - uses: YOUR-ORG/quorate/.github/actions/install@v0.2.0
+      - uses: YOUR-ORG/quorate/.github/actions/install@main
       - name: explain
         run: quorate explain --from . --against .base --annotations --markdown "$GITHUB_STEP_SUMMARY"

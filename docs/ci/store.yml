@@ -8,7 +8,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
-      - uses: YOUR-ORG/quorate/.github/actions/install@v0.2.0
+      - uses: YOUR-ORG/quorate/.github/actions/install@main
       # Build your store here.
       - name: run
         # Different faults each time; "Re-run jobs" repeats them.

@@ -27,7 +27,7 @@ def test_actionlint_on_the_examples_with_what_they_call(tmp_path):
     for file in ["actionlint.yaml", "actions/install/action.yml", "workflows/night.yml"]:
         write(tmp_path / ".github" / file, (PROJECT / ".github" / file).read_text())
     for name in ["github.yml", "store.yml", "compose.yml"]:
-        local, count = re.subn(rf"YOUR-ORG/quorate/(\S+)@v{VERSION}", r"./\1", (RECIPES / name).read_text())
+        local, count = re.subn(r"YOUR-ORG/quorate/(\S+)@main", r"./\1", (RECIPES / name).read_text())
         assert count == 1
         write(tmp_path / ".github/workflows" / name, local)
     passes("actionlint", "-shellcheck=", cwd=tmp_path)
