@@ -14,7 +14,7 @@ use crate::value::{EXPECTED_VALUE, Value};
 pub struct HistoryOptions {
     /// The object; inferred from the first functions if absent.
     pub object: Option<Object>,
-    /// The initial value of a register or counter, a map of initial values of a multi-register, the initial version
+    /// The initial value of a register or counter, one or a map of them for a multi-register, the initial version
     /// and value of a versioned register, or the total of all accounts of a bank. Other objects start empty.
     pub initial: Option<Datum>,
     /// The meaning of a failed compare-and-set.
@@ -58,15 +58,23 @@ impl HistoryOptions {
         Ok(RegisterOptions { initial, failed_cas, nil_read })
     }
 
+    /// The initial value of every register of a multi-register, unless there is a map of them.
+    pub(crate) fn value_of_all(&self) -> Option<Value> {
+        self.initial
+            .as_ref()
+            .filter(|initial| !matches!(initial, Datum::Map(_)))
+            .and_then(Value::from_datum)
+    }
+
     pub(crate) fn register_values(&self) -> Result<Vec<(Value, Value)>, ReadError> {
-        let expected = "a map from register to value, such as {\"x\": 0, \"y\": 0}";
+        let expected = "one value, or a map from register to value, such as {\"x\": 0, \"y\": 0}";
         let pair = |(name, value): &(Datum, Datum)| {
             Some((Value::from_datum(name)?, Value::from_datum(value)?))
         };
         let Some(initial) = &self.initial else { return Ok(Vec::new()) };
         let values = match initial {
             Datum::Map(entries) => entries.iter().map(pair).collect(),
-            _ => None,
+            _ => self.value_of_all().map(|_| Vec::new()),
         };
         values.ok_or_else(|| wrong_initial(initial, expected))
     }

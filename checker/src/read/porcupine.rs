@@ -16,7 +16,7 @@ use crate::event::{Event, EventKind, Process};
 use crate::plain::Entry;
 
 const EXPECTED_INPUT: &str = "a request of etcd's robustness tests, or only `Op`, `Key` and `Value`, where `Op` \
-                              is get (0), put (1), append (2), read or write";
+                              is get (0), put (1), append (2), delete, read or write";
 
 /// Whether a text begins with the first field of an operation, in Go's order or sorted by name.
 pub(super) fn is_first_field(text: &[u8]) -> bool {
@@ -43,6 +43,7 @@ pub(super) fn read<R: BufRead>(
             }
         }
     }
+    resolve_deletes(&mut operations)?;
     entries.extend(in_order(operations).into_iter().map(Entry::from));
     Ok(())
 }
@@ -51,6 +52,49 @@ struct Operation {
     client: u32,
     invocation: Event,
     completion: Event,
+}
+
+/// Go returns a zero value for a missing key, unless the value is a pointer. A delete then writes that zero value.
+fn resolve_deletes(operations: &mut [Operation]) -> Result<(), ReadError> {
+    let has = |functions: &[&str], value: &Datum| {
+        let mut events = operations.iter().map(|operation| &operation.completion);
+        events.any(|event| {
+            event.kind == EventKind::Ok && functions.contains(&&*event.f) && event.value == *value
+        })
+    };
+    let first = |function: &str| {
+        operations.iter().map(|operation| &operation.invocation).find(|event| event.f == function)
+    };
+    let Some(delete) = first("delete") else { return Ok(()) };
+    let is_read = |value: &Datum| has(&["get", "read"], value);
+    let empty = Datum::Text("".into());
+    let zero = match first("append") {
+        Some(_) => Some(empty),
+        None if is_read(&Datum::Nil) => None,
+        None => [empty, Datum::Int(0)].into_iter().find(is_read),
+    };
+    if let Some(zero) = &zero
+        && delete.value != *zero
+        && first("append").is_none()
+        && has(&["put", "write"], zero)
+    {
+        let problem = format!("a get of {zero} may stand for that value, or for a deleted key");
+        return Err(ReadError::field(
+            delete.line,
+            "Input",
+            problem,
+            "a put of the value that a deleted key has, instead of the delete",
+        ));
+    }
+    for Operation { invocation, completion, .. } in operations {
+        for event in [invocation, completion].into_iter().filter(|event| event.f == "delete") {
+            event.value = zero.clone().unwrap_or(Datum::Nil);
+            if zero.is_some() {
+                event.f = "put".into();
+            }
+        }
+    }
+    Ok(())
 }
 
 fn in_order(mut operations: Vec<Operation>) -> Vec<Event> {
@@ -131,7 +175,7 @@ fn parse(line: u64, operation: &Datum) -> Result<Operation, ReadError> {
                 line,
                 "Input",
                 problem,
-                "names for `Op`: get, put or append",
+                "names for `Op`: get, put, append or delete",
             ));
         }
         if matches!(&*f, "get" | "read") { (f, &Datum::Nil, result) } else { (f, value, value) }
@@ -162,7 +206,7 @@ fn function(input: &Datum) -> Option<String> {
         other => other.as_name()?,
     };
     let name = name.to_lowercase();
-    let is_known = ["get", "put", "append", "read", "write"].contains(&&*name);
+    let is_known = ["get", "put", "append", "delete", "read", "write"].contains(&&*name);
     (is_known && has_only(input, &["Op", "Key", "Value"])).then_some(name)
 }
 

@@ -136,7 +136,7 @@ impl LoadedHistory {
             Ok(())
         };
         let (mut before, only_completions) = invoked(batches)?;
-        let (mut object, mut sniffer) = (reading.object, Sniffer::new());
+        let (mut object, mut sniffer) = (reading.object, Sniffer::new(reading));
         while object.is_none()
             && let Some(batch) = before.last().filter(|batch| !batch.is_empty())
         {

@@ -3,7 +3,7 @@
 use crate::datum::{Datum, brief};
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process};
-use crate::model::Object;
+use crate::model::{HistoryOptions, Object};
 use crate::plain::Entry;
 use crate::vocabulary::of_register;
 
@@ -17,11 +17,22 @@ pub(super) struct Sniffer {
     /// Whether all values that were put or got are strings.
     are_strings: bool,
     has_read: bool,
+    /// Whether the options fit a set.
+    may_be_set: bool,
+    has_read_empty: bool,
 }
 
 impl Sniffer {
-    pub(super) fn new() -> Self {
-        Self { left: Object::ALL.to_vec(), seen: 0, are_strings: true, has_read: false }
+    pub(super) fn new(options: &HistoryOptions) -> Self {
+        let may_be_set = options.initial.is_none() && options.applies_to(Object::Set).is_ok();
+        Self {
+            left: Object::ALL.to_vec(),
+            seen: 0,
+            are_strings: true,
+            has_read: false,
+            may_be_set,
+            has_read_empty: false,
+        }
     }
 
     /// The object, if these events determine it.
@@ -47,6 +58,8 @@ impl Sniffer {
             matches!((&*event.f, event.kind), ("put", EventKind::Invoke) | ("get", EventKind::Ok));
         self.are_strings &= !has_value || matches!(event.value, Datum::Text(_));
         self.has_read |= event.f == "read" && event.kind == EventKind::Ok;
+        self.has_read_empty |= event.kind == EventKind::Ok
+            && matches!(&event.value, Datum::List(items) if items.is_empty());
         match self.left[..] {
             [] => Err(unknown(event, &before)),
             [object] => Ok(Some(object)),
@@ -64,6 +77,9 @@ impl Sniffer {
         // Only reads of null fit a set as well, and they miss an add to either.
         if self.has_read && self.left == [Object::Set, Object::Counter] {
             return Ok(Object::Counter);
+        }
+        if self.may_be_set && self.has_read_empty && self.left.contains(&Object::Set) {
+            return Ok(Object::Set);
         }
         // Transactions that only read null are equivalent to unwritten registers.
         let commonest = [Object::Register, Object::Kv, Object::MultiRegister];

@@ -33,6 +33,8 @@ pub(crate) struct TransactionBuilder {
     aliases: FxHashMap<u32, Vec<u32>>,
     /// The values in the events of an `init`, and whether it has succeeded.
     init: Option<(BTreeMap<Value, Value>, bool)>,
+    /// The initial value of every register, if one is given for all.
+    value_of_all: Option<Value>,
     allows_internal: bool,
     /// The field that has the timestamp of a transaction, if there is one.
     version_order: Option<String>,
@@ -67,6 +69,7 @@ impl TransactionBuilder {
             open: Pairing::default(),
             aliases: FxHashMap::default(),
             init: None,
+            value_of_all: options.value_of_all().filter(|value| *value != Value::Nil),
             allows_internal: options.allow_internal_anomalies,
             version_order: options.version_order.clone(),
             stamped: FxHashMap::default(),
@@ -214,6 +217,12 @@ impl TransactionBuilder {
         initial: &mut Vec<(Value, Value)>,
     ) -> Result<TransactionHistory, ReadError> {
         let mut history = TransactionHistory { event_count: self.open.position, ..self.history };
+        if let Some(value) = self.value_of_all {
+            let keys = (0..history.keys.len() as u32).map(|key| history.keys.get(ValueId(key)));
+            initial.extend(
+                keys.filter(|key| **key != Value::Nil).map(|key| (key.clone(), value.clone())),
+            );
+        }
         if let Some((values, _)) = self.init {
             if !initial.is_empty() {
                 return Err(ReadError::new(
