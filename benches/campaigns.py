@@ -57,8 +57,12 @@ def campaign(command: list[str], store: Path, after: Path | None) -> dict[str, i
     logs = store.with_name(store.name + "-logs")
     logs.mkdir(parents=True)
     if after:
-        store.mkdir()
-        shutil.copy(after / "schedules.json", store)
+        # Only an archive passes schedules on, and only a night creates an archive.
+        archive = store.with_name(store.name + "-archive")
+        first = [*command[: command.index("torture")], "torture", "--runs", "1", "--quiet", "--archive", str(archive)]
+        subprocess.run(first, check=False)
+        shutil.copy(after / "schedules.json", archive)
+        command = [*command, "--archive", str(archive)]
     with (
         store.with_name(store.name + ".txt").open("w") as output,
         subprocess.Popen([*command, "--store", store], stdout=output, stderr=output) as process,

@@ -117,3 +117,22 @@ fn a_night_counts_the_episodes_that_the_night_before_has_confirmed() {
         or_miss(!old.is_empty(), &first)
     });
 }
+
+#[test]
+fn an_audit_says_what_it_did_and_what_it_could_not_do() {
+    if !is_possible() {
+        return;
+    }
+    for audit in ["compare", "restart"] {
+        until_shown(|| {
+            let shell = raft("none", &format!("time_limit = '1s'\naudit = '{audit}'\n"));
+            let called = shell.quorate("run w.toml --seed 1 --nemesis none");
+            let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(text.contains("whether the replicas are equal"), "{called:#?}");
+            assert!(!text.contains("crash with a power failure"), "{text}");
+            let kills =
+                if audit == "restart" { "crash in the audit" } else { "no faults were injected" };
+            or_miss(text.contains(kills), text)
+        });
+    }
+}

@@ -40,6 +40,9 @@ impl Audit {
             warn_once("the audit is left out, since it needs servers that Quorate starts");
             return Ok(None);
         }
+        if audit == Self::Restart && file.get_or("server.in_memory", false)? {
+            return Err(file.error(FIELD, "a restart of all nodes loses the data of a server with in_memory = true; expected \"compare\""));
+        }
         Ok(Some(audit))
     }
 }

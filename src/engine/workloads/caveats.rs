@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::injected::{FaultSource, InjectedFault};
 use super::{RunSpec, SimulatedDatabase};
 use crate::databases::live::{Existing, RealCluster};
 use crate::databases::settings::{Assumption, DatabaseConfig};
@@ -117,6 +118,15 @@ impl RunSpec {
     /// Some faults mean one thing in the simulator, and another on real nodes. These words follow the name of such a fault.
     pub fn what_happens(&self, fault: &str) -> &'static str {
         let is_database = self.target.is_database() || self.like.is_some();
+        let is_of_audit = |kill: InjectedFault| {
+            *kill.kind != FaultKind::CRASH || kill.source == FaultSource::Audit
+        };
+        if fault == FaultKind::CRASH.name
+            && self.audit_restarts_nodes()
+            && self.faults().all(is_of_audit)
+        {
+            return " in the audit";
+        }
         if fault == FaultKind::CRASH.name
             && is_database
             && self.script.is_none()

@@ -162,7 +162,8 @@ fn refuse_foreign(
     match raw.fields.iter().find(|(name, _)| is_foreign(name)) {
         None => Ok(()),
         Some((name, field)) if directions::fields(kind).contains(&name.as_str()) => {
-            let problem = "only applies to a real system; expected a table [system] as well";
+            let problem =
+                "only applies to a real system; expected a table [system] or [server] as well";
             Err(source.error(&field.place, &format!("nemesis.{name}"), problem))
         }
         Some((name, field)) => {

@@ -286,7 +286,7 @@ impl RunSpec {
         }
         if self.real().is_some_and(|real| real.lacks(kind).is_some()) {
             return Some(
-                "needs a command that the table `server` lacks; expected only the steps in docs/your-store.md",
+                "needs a command that the table `server` lacks; expected only the steps in docs/reference/your-store.md",
             );
         }
         let changes_quorums = [

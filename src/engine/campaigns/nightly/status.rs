@@ -290,7 +290,13 @@ pub(super) fn compare(
         }
     };
     let mut findings: Vec<Finding> = signatures.into_iter().map(finding).collect();
-    findings.stable_sort_by_key(|finding| (finding.status, std::cmp::Reverse(finding.failures)));
+    findings.stable_sort_by_key(|finding| {
+        let is_loss = finding
+            .signature
+            .as_ref()
+            .is_some_and(|own| own.anomaly == quorate_checker::Anomaly::LostWrite.name());
+        (finding.status, !is_loss, std::cmp::Reverse(finding.failures))
+    });
     findings
 }
 

@@ -240,6 +240,7 @@ impl Findings<'_> {
 fn is_without_faults(workload: &RunSpec) -> bool {
     let network = &workload.sim.network;
     workload.nemesis.is_empty()
+        && !workload.audit_restarts_nodes()
         && workload.runbook().is_none_or(|runbook| runbook.faults().next().is_none())
         && workload.script.is_none()
         && workload.config.byzantine == 0

@@ -298,8 +298,7 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
             self.write_through_each_node(watch)?;
             self.look_for_hang(watch)?;
         }
-        self.timing.service.store.missed_cue =
-            self.moments.as_ref().and_then(|moments| moments.missed());
+        self.note_missed_moments();
         let last_round = self
             .timing
             .service

@@ -60,6 +60,7 @@ pub fn caveats_of_run(
             .push("a failover, since no other node was seen to become the leader".to_owned());
     }
     caveats.not_tested.extend(unchecked(workload, result));
+    caveats.not_tested.extend(unaudited(workload, timing, result));
     caveats.not_tested.extend_from_slice(&service.store.not_tested);
     if matches!(service.store.siblings, Some(siblings::Verdict::NoneSeen)) {
         caveats.not_tested.push("whether concurrent values are kept: no read returned siblings, and no write had a context".to_owned());
@@ -74,6 +75,35 @@ pub fn caveats_of_run(
         caveats.not_tested.push("reads that miss the first write of a key: the store answers a missing key with an error".to_owned());
     }
     caveats
+}
+
+/// What the audit of a run has left out.
+fn unaudited(workload: &RunSpec, timing: &Timing, result: &Judged) -> Vec<String> {
+    let mut all = Vec::new();
+    let Some(real) = workload.real().filter(|_| workload.lifecycle.audit.is_some()) else {
+        return all;
+    };
+    if real.system.replicas.is_none() && workload.config.n > 1 {
+        all.push("whether the replicas are equal. The audit only sees what reads through each node return".to_owned());
+    }
+    if result.headline.exit_code() == 1 {
+        return all;
+    }
+    if workload.audit_restarts_nodes() && timing.service.store.restart.is_none() {
+        all.push(
+            "a restart of all nodes. The audit skips it after anything has looked wrong".to_owned(),
+        );
+    }
+    let has_silent_node =
+        result.final_reads.as_ref().is_some_and(|reads| !reads.silent_nodes.is_empty());
+    if has_silent_node && workload.clients.recovery.is_none() {
+        all.insert(
+            0,
+            "whether every node recovers; to fail such a run, add recovery = \"60s\" to [clients]"
+                .to_owned(),
+        );
+    }
+    all
 }
 
 /// What the history of a run says nothing about.

@@ -57,7 +57,7 @@ impl Event {
         let value = if self.f == "cas" { &self.value[1] } else { &self.value };
         match self.version {
             _ if value.is_null() => {
-                if self.f == "read" { "nothing" } else { "a delete" }.to_owned()
+                if self.f == "read" { "no value" } else { "a delete" }.to_owned()
             }
             Some(version) => format!("{value} (version {})", workload.show_version(version)),
             None => value.to_string(),

@@ -31,7 +31,7 @@ const LAST_SECTION: &str = "\n## How to reproduce\n";
 const MEANINGS: [(&FaultKind, &str); 9] = [
     (
         &FaultKind::CRASH,
-        "is SIGKILL. With a power failure, the server's own ext4 file system is also shut down, and drops what was not synced. With `when_log` or `when_file`, the kill is only armed, and waits for that line or file. A further event says if it struck",
+        "is SIGKILL. With a power failure, the server's own ext4 file system is also shut down, and drops what was not synced",
     ),
     (&FaultKind::PAUSE, "is SIGSTOP, until SIGCONT"),
     (&FaultKind::PARTITION, "drops packets between servers. Clients still reach every server"),
@@ -216,15 +216,24 @@ impl Issue<'_> {
         );
         let from = place.saturating_sub(EVENTS_MAX / 2).min(rows.len().saturating_sub(EVENTS_MAX));
         let shown = &rows[from..rows.len().min(from + EVENTS_MAX)];
+        let excerpt = if shown.len() < rows.len() {
+            format!("These are {} of {} events. ", shown.len(), rows.len())
+        } else {
+            String::new()
+        };
         writeln!(
             f,
-            "## Faults\n\nThese are {} of {}. A fault is listed once it is complete, and maintenance once its end is noticed, so the servers' own logs have more exact times. A new leader may be noticed late, and a paused or isolated one still counts.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
-            shown.len(),
-            counted(rows.len() as u64, "event"),
+            "## Faults\n\n{excerpt}A fault is listed once it is complete, and maintenance once its end is noticed, so the servers' own logs have more exact times. A new leader may be noticed late, and a paused or isolated one still counts.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
             shown.join("\n")
         )?;
         for (kind, meaning) in MEANINGS.iter().filter(|(kind, _)| self.workload.has_fault(kind)) {
             writeln!(f, "- `{}` {meaning}.", kind.events[0])?;
+        }
+        if self.workload.nemesis.iter().any(|fault| fault.directions.trigger.is_some()) {
+            writeln!(
+                f,
+                "- With `when_log` or `when_file`, a kill is only armed, and waits for that line or file. A further event says if it struck."
+            )?;
         }
         writeln!(f)
     }
@@ -239,6 +248,9 @@ impl Issue<'_> {
         )?;
         if let Some(program) = self.workload.client_program() {
             return writeln!(f, "Each is the program {}.\n", markdown_code_cell(program));
+        }
+        if self.workload.own_server().is_some() {
+            return writeln!(f, "The table `[server]` in `{REPRODUCTION}` has their requests.\n");
         }
         writeln!(f, "{}\n", (real.system.internals.requests)(real, self.workload.config.n))?;
         for (what, modes, own) in
@@ -278,9 +290,13 @@ impl Issue<'_> {
             writeln!(f, "The test includes a rolling upgrade to {}.", markdown(release))?;
         }
         if let Some(Setup { name, commands, files, .. }) = self.setups.first() {
+            let place = match self.workload.own_server() {
+                Some(_) => "the directory in which the campaign ran",
+                None => "a directory with its name",
+            };
             write!(
                 f,
-                "{} is started like this, in a directory with its name:\n\n{}",
+                "{} is started like this, in {place}:\n\n{}",
                 markdown(name),
                 markdown_block(&commands.join("\n"))
             )?;
@@ -372,9 +388,11 @@ pub(super) fn with_reproduction(
     let release = workload.real().and_then(|real| real.spec.programs.release.as_ref());
     let install =
         release.map(|release| format!("quorate systems install {release}\n")).unwrap_or_default();
-    text += &markdown_block(&format!("{install}quorate run {REPRODUCTION}"));
     if workload.own_server().is_some() || workload.client_program().is_some() {
-        text += "Run it from the directory in which the campaign ran, since the commands in that file may have relative paths.\n";
+        text += &markdown_block(&format!("{install}quorate run FOLDER/{REPRODUCTION}"));
+        text += "`FOLDER` is the folder of this text. Stay in the directory in which the campaign ran, since the commands in that file may have relative paths.\n";
+    } else {
+        text += &markdown_block(&format!("{install}quorate run {REPRODUCTION}"));
     }
     text += &match repeats {
         Some(repeats) => capitalised(&format!("{repeats}.\n")),
@@ -402,7 +420,9 @@ pub(super) fn with_reproduction(
     if let Some(runbook) = workload.runbook() {
         text += &format!("It takes these steps:\n\n{}", markdown_block(&runbook.text));
     }
-    if (1..=STEPS_MAX).contains(&steps.len()) {
+    if workload.is_probe() {
+        text += "It repeats the experiments on quorums, with the faults of the table above.\n";
+    } else if (1..=STEPS_MAX).contains(&steps.len()) {
         text += &format!(
             "For {}, `{REPRODUCTION}` repeats these faults under load:\n\n- {}\n",
             show_duration(workload.clients.time_limit),

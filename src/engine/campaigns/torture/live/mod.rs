@@ -32,7 +32,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use quorate_checker::Cancel;
-use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
 pub use corpus::pass_on_schedules;
@@ -61,8 +60,6 @@ use crate::worlds::live::{LOGS, MERGED_LOG, MESSAGE_LOG};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
 pub const NODE_FAILURE: &str = "node-failure";
-/// One in this many runs of a workload varies an earlier run with a nearest miss.
-const STEER_EVERY: u64 = 5;
 
 const WORKLOAD: &str = "workload.toml";
 const NEAR_MISSES: &str = "near-misses.json";
@@ -74,7 +71,7 @@ pub struct LiveCampaign {
     pub program: PathBuf,
     /// Number of parallel runs; see `can_run_in_parallel`.
     pub jobs: usize,
-    /// Whether near misses and the logs of servers steer later runs. If not, runs are independent of each other.
+    /// Whether the logs of servers steer later runs. If not, runs are independent of each other.
     pub is_steered: bool,
     /// Drops the runs in progress.
     pub cancel: Cancel,
@@ -146,39 +143,19 @@ impl LiveCampaign {
             watch,
         )
     }
+}
 
-    /// The variant for a trial of a workload that leaves nothing open: a new one, or one like that of a nearest miss so far.
-    fn draw(
-        &self,
-        plan: &Plan,
-        (trial, election): (u64, Election),
-        store: &CampaignStore,
-        rows: &[Row],
-    ) -> Result<RunSpec> {
-        let (place, seed) = plan.trial(trial);
-        if plan.workloads[place].existing().is_some() {
-            // The load and the faults of a cluster that already runs are the user's decision.
-            return Ok(plan.workloads[place].clone());
-        }
-
-        let turn = trial / plan.workloads.len() as u64;
-        let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
-        if is_steered(turn) {
-            // Variants of variants would drift away from the workload.
-            let is_drawn = |row: &&Row| !is_steered(row.trial / plan.workloads.len() as u64);
-            let own = rows.iter().filter(|row| row.workload == place).filter(is_drawn);
-            let misses: Vec<_> = near_misses(store, own).collect();
-            if let Some(parent) = nearest_runs(&misses).choose(&mut seed.fork("steering")) {
-                let parent = read_variant(store, *parent)?;
-                if !parent.is_probe() {
-                    return Ok(election.pace(variant::mutate(parent, seed)));
-                }
-            }
-        }
-        let mut variant = election.pace(variant::draw(&plan.workloads[place], turn, seed));
-        variant.add_audit(false);
-        Ok(variant)
+/// The variant for a trial of a workload that leaves nothing open.
+fn draw_fixed(plan: &Plan, trial: u64, election: Election) -> RunSpec {
+    let (place, seed) = plan.trial(trial);
+    if plan.workloads[place].existing().is_some() {
+        // The load and the faults of a cluster that already runs are the user's decision.
+        return plan.workloads[place].clone();
     }
+    let turn = trial / plan.workloads.len() as u64;
+    let mut variant = election.pace(variant::draw(&plan.workloads[place], turn, seed));
+    variant.add_audit(false);
+    variant
 }
 
 /// The variant for a turn: one with a drawn schedule if the workload leaves aspects open, and else one with its own faults.
@@ -270,64 +247,23 @@ pub fn reproduction(store: &CampaignStore, group: &Group) -> String {
     format!("{} --seed {}", if shrunk.exists() { shrunk } else { whole }.display(), group.seed)
 }
 
-/// The near misses of the runs without findings, unless their directories were removed.
-fn near_misses<'r>(
-    store: &CampaignStore,
-    rows: impl Iterator<Item = &'r Row>,
-) -> impl Iterator<Item = (Seed, NearMisses)> {
-    rows.filter(|row| row.found.is_empty()).filter_map(|row| {
-        let text = fs::read(run_dir(store, row.seed).join(NEAR_MISSES)).ok()?;
-        Some((row.seed, serde_json::from_slice(&text).ok()?))
-    })
-}
-
-/// For each kind of near miss that occurred, the run with the nearest.
-fn nearest_runs(misses: &[(Seed, NearMisses)]) -> Vec<Seed> {
-    let nearest = |kind: usize| {
-        let scores = misses.iter().map(|(seed, misses)| (misses.scores()[kind], *seed));
-        scores.filter(|(score, _)| *score > 0).max_by_key(|(score, _)| *score)
-    };
-    (0..NearMisses::default().scores().len()).filter_map(nearest).map(|(_, seed)| seed).collect()
-}
-
-/// The nearest misses of all runs without findings.
+/// The nearest misses of all runs without findings, unless their directories were removed.
 pub fn nearest_misses(store: &CampaignStore, rows: &[Row]) -> NearMisses {
-    near_misses(store, rows.iter()).fold(NearMisses::default(), |all, (_, one)| all.nearer(one))
+    let of_run = |row: &Row| {
+        let text = fs::read(run_dir(store, row.seed).join(NEAR_MISSES)).ok()?;
+        serde_json::from_slice(&text).ok()
+    };
+    let misses = rows.iter().filter(|row| row.found.is_empty()).filter_map(of_run);
+    misses.fold(NearMisses::default(), NearMisses::nearer)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{CampaignManifest, Shard};
     use super::*;
 
     pub(super) const RAFT: &str = include_str!("../../../../../workloads/maelstrom/raft.toml");
 
     pub(super) fn parsed(text: &str) -> RunSpec {
         File::parse(Path::new("w.toml"), text).unwrap().to_spec().unwrap()
-    }
-
-    #[test]
-    fn the_nearest_miss_is_varied() {
-        let (workloads, dir) = (vec![parsed(RAFT)], tempfile::tempdir().unwrap());
-        let plan = Plan { workloads, first: Seed(0), trials: None, shard: Shard::WHOLE, ops: 0 };
-        let (store, mut rows) =
-            CampaignStore::open_for(dir.path(), &CampaignManifest::of_plan(&plan), &plan.workloads)
-                .unwrap();
-        for (trial, margin) in [(0, 900), (1, 700), (2, 800)] {
-            let (mut variant, dir) = (parsed(RAFT), run_dir(&store, Seed(trial)));
-            variant.about = margin.to_string();
-            let misses = NearMisses { stale_margin_ns: Some(margin), ..NearMisses::default() };
-            fs::create_dir_all(&dir).unwrap();
-            fs::write(dir.join(WORKLOAD), variant.to_toml()).unwrap();
-            fs::write(dir.join(NEAR_MISSES), serde_json::to_string(&misses).unwrap()).unwrap();
-            rows.push(Row { trial, found: Vec::new(), ..run::node_failure(Seed(trial)).row.row });
-        }
-        let is_varied = |trial, is_steered| {
-            let (program, cancel) = (PathBuf::new(), Cancel::NEVER);
-            let campaign = LiveCampaign { program, jobs: 1, is_steered, cancel };
-            campaign.draw(&plan, (trial, Election::default()), &store, &rows).unwrap().about
-                == "700"
-        };
-        assert!(is_varied(4, true) && !is_varied(3, true) && !is_varied(4, false));
     }
 }

@@ -1,5 +1,5 @@
-//! Near misses: how close the responses of a cluster came to a violation. They steer a campaign, and never decide a
-//! verdict.
+//! Near misses: how close the responses of a cluster came to a violation. A campaign reports them, but they never
+//! decide a verdict.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,12 +27,6 @@ pub struct NearMisses {
 }
 
 impl NearMisses {
-    /// Each measure as a number that is higher for nearer misses, and 0 for none.
-    pub(super) fn scores(self) -> [u64; 3] {
-        let stale = self.stale_margin_ns.map_or(0, |margin| Nanos::MAX - margin);
-        [stale, self.versions.saturating_sub(1), self.split_brain_ns]
-    }
-
     /// The nearer miss of each kind.
     pub(super) fn nearer(self, other: Self) -> Self {
         Self {
@@ -269,7 +263,7 @@ mod tests {
         // The first two overlap, so neither overwrites the other for certain.
         meter.writes.insert(0, vec![access(1, 0, 10), access(2, 5, 12), access(3, 20, 30)]);
         meter.read(0, access(3, 31, 32));
-        assert_eq!(meter.nearest.scores(), [0; 3]);
+        assert_eq!((meter.nearest.stale_margin_ns, meter.nearest.versions), (None, 1));
         meter.read(0, access(1, 27, 40));
         assert_eq!((meter.nearest.stale_margin_ns, meter.nearest.versions), (Some(3), 2));
     }

@@ -12,6 +12,10 @@ use crate::workloads::RunSpec;
 #[derive(Debug, Clone, Default)]
 pub struct Scope {
     pub by_guarantee: BTreeMap<Condition, u64>,
+    /// The runs without a finding that ended with an audit.
+    pub audited: u64,
+    /// The runs that have begun, but have no result.
+    pub cut_off: u64,
     /// Whether no conclusive run had the experiments of a probe, although they apply.
     pub lacks_probe: bool,
     /// By the further operations, and the values of settings, that the server of the user has.
@@ -28,12 +32,17 @@ impl Scope {
             Self { offered, lacks_probe: super::probe::applies(base), ..Self::default() };
         for row in rows.iter().filter(|row| row.inconclusive.is_none()) {
             let variant = read_variant(store, row.seed).ok()?;
+            scope.audited += u64::from(variant.lifecycle.audit.is_some() && row.found.is_empty());
             scope.lacks_probe &= !variant.is_probe();
             *scope.by_guarantee.entry(variant.promise().condition).or_default() += 1;
             for name in offered::used_by(&variant) {
                 *scope.offered.entry(name).or_default() += 1;
             }
         }
+        let folders = std::fs::read_dir(store.file("runs")).into_iter().flatten().flatten();
+        let begun =
+            folders.filter(|folder| folder.file_name().to_string_lossy().parse::<u64>().is_ok());
+        scope.cut_off = begun.count().saturating_sub(rows.len()) as u64;
         let mut schedules = Schedules::read(&store.file("")).ok()?;
         let seen = &schedules.of(&base.name).seen;
         Some(Self { logged: (seen.templates.len() as u64, seen.sequences.len() as u64), ..scope })

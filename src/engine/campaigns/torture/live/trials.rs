@@ -14,7 +14,9 @@ use super::corpus::{Recipe, Schedules};
 use super::episodes::{Episodes, Ledger};
 use super::machine::Machine;
 use super::throttle::{Throttle, load_per_core};
-use super::{Election, Finished, LiveCampaign, draw_recipe, keep, offered, probe, run_dir, swarm};
+use super::{
+    Election, Finished, LiveCampaign, draw_fixed, draw_recipe, keep, offered, probe, run_dir, swarm,
+};
 use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
@@ -94,10 +96,7 @@ impl State<'_> {
         let (base, election) = (&plan.workloads[workload], self.election(workload)?);
         let ledger = self.schedules.ledger_of(&base.name);
         let (mut variant, episodes) = if base.varied.is_empty() && base.runbook().is_none() {
-            (
-                self.campaign.draw(plan, (number, election), self.store, self.rows)?,
-                Episodes::default(),
-            )
+            (draw_fixed(plan, number, election), Episodes::default())
         } else {
             draw_recipe(base, &recipe, &ledger, election)
         };

@@ -82,15 +82,6 @@ pub(super) fn draw(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
     RunSpec { nemesis, sim, clients: draw_clients(base.clients.clone(), aim, rng), ..base.clone() }
 }
 
-/// The same variant, with faults that are somewhat longer or shorter.
-pub(super) fn mutate(mut variant: RunSpec, seed: Seed) -> RunSpec {
-    let rng = &mut seed.fork("swarm");
-    for fault in &mut variant.nemesis {
-        stretch(fault, rng);
-    }
-    variant
-}
-
 fn draw_clients(mut clients: Clients, aim: Aim, rng: &mut Rng) -> Clients {
     // Few operations succeed while leaders keep changing.
     let is_starved = matches!(aim, Aim::NewLeaders | Aim::Elections);
@@ -229,7 +220,7 @@ mod tests {
         let http = "[http]\nstart = \"x\"\n[[nemesis]]\nfault = \"partition\"";
         for base in [RAFT, etcd, http].map(parsed) {
             for turn in 0..30 {
-                let drawn = mutate(draw(&base, turn, Seed(turn)), Seed(turn));
+                let drawn = draw(&base, turn, Seed(turn));
                 assert_eq!(parsed(&drawn.to_toml()).nemesis, drawn.nemesis);
                 assert!(!drawn.nemesis.is_empty());
                 for FaultSchedule { kind, .. } in drawn.nemesis {

@@ -65,6 +65,8 @@ pub(super) struct Moments {
     look_at: Nanos,
     /// For each line or file that the workload names, whether a fault has struck at it.
     named: BTreeMap<String, bool>,
+    /// Whether a fault waits for learned lines, and none has struck at one yet.
+    lacks_learned_strike: bool,
     rng: Rng,
 }
 
@@ -86,6 +88,8 @@ impl Moments {
             waits: Vec::new(),
             look_at: 0,
             named: named.map(|trigger| (trigger.field().1.to_owned(), false)).collect(),
+            lacks_learned_strike: directions()
+                .any(|own| own.cue.as_ref().is_some_and(|cue| cue.trigger.is_none())),
             rng: seed.fork("moments"),
         }))
     }
@@ -96,7 +100,7 @@ impl Moments {
     }
 
     /// A line or file of the workload that never appeared while a fault waited for it.
-    pub(super) fn missed(&self) -> Option<String> {
+    fn missed(&self) -> Option<String> {
         self.named.iter().find(|(_, has_struck)| !**has_struck).map(|(text, _)| text.clone())
     }
 
@@ -152,6 +156,17 @@ impl Moments {
 }
 
 impl<W: DerefMut<Target: World>> Runner<'_, W> {
+    pub(super) fn note_missed_moments(&mut self) {
+        let Some(moments) = &self.moments else { return };
+        let store = &mut self.timing.service.store;
+        store.missed_cue = moments.missed();
+        if moments.lacks_learned_strike {
+            store.not_tested.push(
+                "a fault at a learned line of a log. The faults struck at other times".to_owned(),
+            );
+        }
+    }
+
     /// Lets the fault that is due wait for its cue. Returns whether it does.
     pub(super) fn await_cue(&mut self, now: Nanos) -> bool {
         if self.moments.is_none() {
@@ -227,6 +242,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                         .named
                         .entry(trigger.field().1.to_owned())
                         .and_modify(|has_struck| *has_struck = true);
+                    moments.lacks_learned_strike &= wait.occasion.is_none();
                     CueOutcome::Reached(node, trigger.clone())
                 }
                 _ if now < wait.until => {

@@ -82,10 +82,13 @@ impl Round<'_> {
 
     /// A node that cannot be compared with the others yet, and why.
     fn unsettled(&self) -> Option<(NodeId, String)> {
+        // It may be the reason why the others cannot be read.
+        if let Some((node, own)) = self.read().find(|(_, replica)| replica.is_behind) {
+            return Some((node, format!("it lags at {}", own.position)));
+        }
         let ahead = self.read().map(|(_, replica)| replica).find(|replica| !self.lags(replica));
         self.replicas.iter().find_map(|(node, replica)| match (replica, ahead) {
             (Err(why), _) => Some((*node, why.clone())),
-            (Ok(own), _) if own.is_behind => Some((*node, format!("it lags at {}", own.position))),
             (Ok(own), Some(ahead)) if !self.are_level(own, ahead) => Some((
                 *node,
                 format!("it is at {}, and another node at {}", own.position, ahead.position),

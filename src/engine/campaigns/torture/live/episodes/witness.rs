@@ -72,10 +72,9 @@ fn times_in_log(workload: &RunSpec, log: impl Iterator<Item = String>) -> (Vec<N
     let (mut elections, mut snapshots, mut leaders) = (Vec::new(), Vec::new(), String::new());
     for line in log {
         let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else { continue };
-        if source == LEADER {
-            if text != "none"
-                && text.split(" and ").any(|node| leaders.split(" and ").all(|old| old != node))
-            {
+        // A fixed primary also begins to lead after each restart, so only another node shows an election.
+        if source == LEADER && text != "none" {
+            if text.split(" and ").any(|node| leaders.split(" and ").all(|old| old != node)) {
                 elections.push(at);
             }
             text.clone_into(&mut leaders);

@@ -6,6 +6,7 @@ use quorate_checker::Anomaly;
 
 use super::super::NODE_FAILURE;
 use super::Issue;
+use crate::model::promise::Condition;
 use crate::runs::judge::{DIVERGED, REPORTED, STUCK};
 use crate::runs::timing::{Divergence, ReplicaComparison};
 use crate::support::escape::markdown;
@@ -86,6 +87,13 @@ impl Issue<'_> {
                         mode.map(|mode| format!(" (writes: {})", mode.about)).unwrap_or_default()
                     )
                 }
+                _ if self.workload.has_declared_guarantee() => {
+                    format!(
+                        "Clients get {} ({}).",
+                        promise.condition.name(),
+                        markdown(&promise.because)
+                    )
+                }
                 _ => format!(
                     "Clients get {}: {} ({}).",
                     promise.condition.name(),
@@ -97,7 +105,11 @@ impl Issue<'_> {
                 sentences.push(sentence);
             }
         }
-        if self.workload.expect != Expectation::Promise {
+        let is_promised = match self.workload.expect {
+            Expectation::Linearizable => promise.condition == Condition::Linearizable,
+            other => other == Expectation::Promise,
+        };
+        if !is_promised {
             sentences.push(format!(
                 "The test asked for `{}`, which may be more than the system promises.",
                 self.workload.expect
