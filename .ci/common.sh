@@ -6,6 +6,8 @@ shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # A test that lacks something fails, instead of being skipped.
 export CI=true
+# Logs and tests get whole answers. The tests of screens and of the manual unset this.
+export QUORATE_LINES=0
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 export RUSTC_WRAPPER=${RUSTC_WRAPPER-$PWD/.ci/rustc}
 unset CARGO_TARGET_DIR

@@ -575,25 +575,30 @@ pub(super) fn keys_text(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> St
             engine => wrap(&format!("{keys} checked by {}, since {why}", engine.name()), 2, 4),
         };
     }
-    let (mut told, mut others, mut undecided) = (0, Vec::new(), Vec::new());
+    let (mut invalid, mut undecided) = (Vec::new(), Vec::new());
     for result in results {
-        let key = result.key.as_ref().map(ToString::to_string);
         match &result.finding {
             Finding::Valid { .. } => {}
-            Finding::Invalid { explanation: story, .. } if told < COUNTEREXAMPLES_MAX => {
-                told += 1;
-                out += &format!("\n{}", explanation(story));
-            }
-            Finding::Invalid { .. } => others.push(key.unwrap_or_default()),
+            Finding::Invalid { explanation, .. } => invalid.push((&result.key, explanation)),
             Finding::Unknown { .. } => undecided.push(result),
         }
     }
-    let others: Vec<_> = others.into_iter().zip(anomalies.iter().skip(told).copied()).collect();
+    // The worst anomaly leads.
+    let mut invalid: Vec<_> = invalid.into_iter().zip(anomalies).collect();
+    invalid.sort_by_cached_key(|(_, anomaly)| anomaly.class);
+    let mut others = Vec::new();
+    for (place, ((key, story), anomaly)) in invalid.iter().enumerate() {
+        if place < COUNTEREXAMPLES_MAX {
+            out += &format!("\n{}", explanation(story));
+        } else {
+            others.push((key.as_ref().map(ToString::to_string).unwrap_or_default(), **anomaly));
+        }
+    }
     out += &other_violations(&others);
-    if told > 0 {
-        out + &left_undecided(&undecided)
-    } else {
+    if invalid.is_empty() {
         out + &stories_of_undecided(&undecided)
+    } else {
+        out + &left_undecided(&undecided)
     }
 }
 

@@ -11,7 +11,7 @@ use quorate_engine::explain::{Asked, Conclusion, Lint, Options, Question, Review
 use quorate_engine::runs::judge::gate;
 use quorate_engine::workloads::{Caveats, RunSpec};
 use quorate_output::report::{
-    Document, Drawn, Explained, guarantee_json, guarantee_text, measured_requirements, required,
+    Document, Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements,
     skipped_junit, steps_text, unmet_in_simulation, wrap,
 };
 
@@ -19,7 +19,7 @@ use super::Exit;
 use super::database::{DatabaseArgs, assignment};
 use super::files::{Kind, OutputFile, after_verdict, with_checksum};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended, for_gate, for_remedy};
+use super::next::{Next, ended_on_screen, for_gate, for_remedy, on_screen};
 use super::output::OutputArgs;
 use super::question::under_faults;
 use super::repository::{RepositoryArgs, Shown};
@@ -61,6 +61,8 @@ pub(super) struct QuestionArgs {
 pub(super) struct Circumstances<'a> {
     pub(super) options: &'a Options,
     pub(super) question: &'a Question,
+    /// The folder after `--from`, to which the paths of its files are relative.
+    pub(super) folder: Option<&'a Path>,
     /// The probabilities of `--fail`.
     pub(super) fail: &'a [String],
     pub(super) reads: f64,
@@ -226,10 +228,41 @@ impl QuestionArgs {
     }
 
     /// What is required, in words.
-    fn required(&self, reads: f64) -> Result<String> {
-        let (theory, all) = (self.requirements.of_theory(), self.requirements.all(reads)?);
-        let words = [required(&theory), measured_requirements(&all)].concat();
-        Ok(if words.is_empty() { "reads and writes work".to_owned() } else { words.join(", ") })
+    fn required(&self, reads: f64) -> Result<Required> {
+        let mut required = Required::of(&self.requirements.of_theory());
+        for (kind, words) in measured_requirements(&self.requirements.all(reads)?) {
+            required.add(kind, words);
+        }
+        Ok(required)
+    }
+
+    /// The changes of the user's files that would meet the requirements.
+    fn fixes(&self, search: Search<'_>, review: &Review, folder: Option<&Path>) -> Vec<String> {
+        let Search { options, deployment, question, asked } = search;
+        let has_files = !options.files.is_empty() || options.discovered.is_some();
+        let is_asked = has_files && self.change.is_empty() && !question.has_runbook();
+        let Some(requirements) = asked.requirements.filter(|_| is_asked) else { return Vec::new() };
+        let fixes = Lint { requirements, question }.fixes(deployment, review);
+        let folder = folder.unwrap_or(Path::new(""));
+        fixes
+            .iter()
+            .map(|(place, fix)| format!("{}: {fix}", folder.join(place.to_string()).display()))
+            .collect()
+    }
+
+    fn text(&self, explained: &Explained<'_>, figures: &str, search: Search<'_>) -> String {
+        let mut screen = explained.screen();
+        *screen.part() += figures;
+        match explained.verdict() {
+            Some(headline) => {
+                ended_on_screen(&screen, self.details, &headline, |line| self.next(&line, search))
+            }
+            None => {
+                let next = for_remedy(&explained.review.groups[0])
+                    .filter(|_| search.options.system.is_some());
+                on_screen(&screen, self.details, next)
+            }
+        }
     }
 
     fn next(&self, line: &Retyped, search: Search<'_>) -> Option<Next> {
@@ -286,7 +319,14 @@ impl QuestionArgs {
             path.write(&with_checksum(runbook))?;
         }
         let conclusion = deployment.conclude(review, &answers, &question, asked);
+        let search = Search {
+            options: circumstances.options,
+            deployment,
+            question: &question,
+            asked: *asked,
+        };
         let explained = Explained {
+            fixes: self.fixes(search, review, circumstances.folder),
             has_runbook: question.has_runbook(),
             deployment,
             review,
@@ -316,25 +356,8 @@ impl QuestionArgs {
         if circumstances.svg.is_some() || self.html.is_some() {
             after_verdict("drawing", || self.draw(&explained, &question, circumstances.svg));
         }
-        let search = Search {
-            options: circumstances.options,
-            deployment,
-            question: &question,
-            asked: *asked,
-        };
-        let text = || match explained.verdict() {
-            _ if is_page => explained.markdown(),
-            Some(headline) => {
-                ended(explained.text() + &figures, &headline, |line| self.next(&line, search))
-            }
-            None => {
-                let next = for_remedy(&review.groups[0])
-                    .filter(|_| circumstances.options.system.is_some());
-                explained.text()
-                    + &figures
-                    + &next.map(|it| format!("\n{}", it.text())).unwrap_or_default()
-            }
-        };
+        let text =
+            || if is_page { explained.markdown() } else { self.text(&explained, &figures, search) };
         circumstances.output.print(|| explained.json(model), text)?;
         Ok(explained.verdict().map_or(Exit::AsExpected, |verdict| Exit::of_headline(&verdict)))
     }

@@ -104,7 +104,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
     for (done, shards) in campaigns.iter().enumerate() {
         if let Some(mut earlier) = last.take() {
             if !earlier.is_saved() {
-                args.outcome.print(&mut earlier, nights, &|_, _| None)?;
+                args.outcome.print(&mut earlier, nights, true, &|_, _| None)?;
                 super::print_aside(&format!(
                     "quorate: {} more campaigns were not merged",
                     campaigns.len() - done
@@ -126,7 +126,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
         last = Some(outcome.conclude(nights, (interrupt, None), args.outcome.hides_progress())?);
     }
     let mut last = last.context("nothing to merge")?;
-    let exit = args.outcome.print(&mut last, nights, &|_, _| None);
+    let exit = args.outcome.print(&mut last, nights, true, &|_, _| None);
     last.publish(nights, &[]);
     Ok(worst.or_worse(exit?))
 }

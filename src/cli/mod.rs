@@ -20,6 +20,7 @@ mod explain;
 mod failure;
 mod failure_page;
 mod files;
+mod grammar;
 mod help;
 mod init;
 mod interrupt;
@@ -42,7 +43,6 @@ mod probe;
 mod progress;
 mod prove;
 mod question;
-mod quick;
 mod reach;
 mod reading;
 mod recommend;
@@ -221,12 +221,8 @@ pub fn main() -> ExitCode {
         return ExitCode::from(u8::from(print(&format!("quorate {}\n", version::full())).is_err()));
     }
     // A translation may warn before the options of the log are known.
-    let parse = || {
-        tracing::subscriber::with_default(log_on_stderr(0), || {
-            vocabulary::parse(&help::ALL, &arguments)
-        })
-    };
-    let matches = quick::matches(&arguments).map_or_else(parse, Ok);
+    let matches =
+        tracing::subscriber::with_default(log_on_stderr(0), || grammar::parse(&arguments));
     let parsed = matches.and_then(|matches| {
         let cli = Cli::from_arg_matches(&matches)?;
         Ok((cli, matches))

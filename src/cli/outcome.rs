@@ -11,16 +11,18 @@ use quorate_engine::campaigns::nightly::{
 };
 use quorate_engine::campaigns::torture::{self, CampaignStore, FLOOD, Group, StoredRows, live};
 use quorate_engine::compat::json::to_json;
+use quorate_engine::runs::judge::Mark;
+use quorate_engine::support::escape::markdown_block;
 use quorate_engine::support::time::show_duration;
 use quorate_engine::workloads::RunSpec;
 use quorate_output::report::{
-    NightReport, campaign_json, campaign_markdown, campaign_text, entry, episodes_text,
-    near_misses_text, scope_text,
+    NightReport, Rank, Required, Screen, campaign_json, campaign_markdown, campaign_screen, entry,
+    episodes_screen, near_misses_text, scope_screen, wrap,
 };
 use serde_json::{Value as Json, json};
 
 use super::interrupt::Interrupt;
-use super::next::{Next, ended};
+use super::next::{Next, ended_on_screen};
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
@@ -43,6 +45,7 @@ pub(super) struct OutcomeArgs {
 pub(super) struct Outcome {
     pub(super) campaign: Campaign,
     pub(super) store: CampaignStore,
+    pub(super) required: Option<Required>,
     /// How likely the runs were to catch bugs, if calibrated.
     pub(super) power: Vec<String>,
     /// How long this command simulated runs, and how much of that came after the last new behaviour.
@@ -93,6 +96,7 @@ impl Outcome {
             store,
             power,
             time: None,
+            required: None,
             is_temporary: false,
             unsaved,
             is_interrupted,
@@ -111,7 +115,7 @@ impl Outcome {
             return Ok(());
         }
         let concluded = campaign.conclude(&nights.memory(&campaign.dir)?, no_time())?;
-        write_for_ci(ci, campaign, &concluded, &campaign.dir.join(FINDINGS));
+        write_for_ci(ci, campaign, &concluded, &campaign.dir.join(FINDINGS), "");
         // If the disk is full, the final result reports that.
         let _ = self.store.save("result.json", &to_json(&result_json(campaign, &concluded.night))?);
         let _ = concluded.save_preliminary_summary(&campaign.dir);
@@ -217,8 +221,14 @@ fn result_json(Campaign { manifest, tally, .. }: &Campaign, night: &Night) -> Js
     json
 }
 
-/// Writes JUnit XML and Markdown. `folder` has the saved findings.
-fn write_for_ci(ci: &CiArgs, campaign: &Campaign, concluded: &Concluded, folder: &Path) {
+/// Writes JUnit XML and Markdown. `folder` has the saved findings, and `tested` is plain text.
+fn write_for_ci(
+    ci: &CiArgs,
+    campaign: &Campaign,
+    concluded: &Concluded,
+    folder: &Path,
+    tested: &str,
+) {
     let saved = concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
     let report = NightReport { night: &concluded.night, saved: &saved, folder };
     let markdown = if concluded.remembers {
@@ -227,7 +237,8 @@ fn write_for_ci(ci: &CiArgs, campaign: &Campaign, concluded: &Concluded, folder:
         campaign_markdown(&campaign.workloads, &campaign.tally, &concluded.night.headline)
             + &report.details()
     };
-    ci.write(&report.junit(), &markdown);
+    let tested = if tested.is_empty() { String::new() } else { markdown_block(tested) };
+    ci.write(&report.junit(), &(markdown + &tested));
 }
 
 impl Reported {
@@ -254,7 +265,7 @@ impl Reported {
     }
 
     /// The reports of the findings in real nodes: those in the archive, if it has them.
-    fn reports(&self) -> String {
+    fn reports(&self) -> Screen {
         let saved = self.concluded.saved();
         let mut filed = Vec::new();
         let line = |(id, run): (String, &Path)| {
@@ -281,37 +292,56 @@ impl Reported {
             }
             Some(lines)
         };
-        let lines: String = self.concluded.runs().filter_map(line).collect();
-        if lines.is_empty() { lines } else { format!("\n{lines}") }
+        let mut screen = Screen::default();
+        for (place, lines) in self.concluded.runs().filter_map(line).enumerate() {
+            match place {
+                0 => *screen.part() += &format!("\n{lines}"),
+                _ => *screen.optional(Rank::Important) += &lines,
+            }
+        }
+        screen
+    }
+
+    /// The guarantees, audits and episodes of runs on real nodes.
+    fn tested(&self) -> Screen {
+        let Campaign { workloads, manifest, .. } = &self.outcome.campaign;
+        let mut screen = Screen::default();
+        if let Some(scope) = &self.scope {
+            screen = scope_screen(&workloads[0], manifest.workloads[0].software.as_deref(), scope);
+        }
+        screen.append(episodes_screen(&self.episodes));
+        screen
     }
 
     /// `page` is the page of the archive.
-    fn text(&self, report: &NightReport<'_>, page: Option<PathBuf>) -> String {
-        let Outcome { campaign, power, time, .. } = &self.outcome;
+    fn screen(&self, report: &NightReport<'_>, page: Option<PathBuf>) -> Screen {
+        let Outcome { campaign, power, time, required, .. } = &self.outcome;
         let Campaign { workloads, tally, missing, manifest, dir, .. } = campaign;
         let Concluded { night, remembers, .. } = &self.concluded;
         let mut shown = tally.clone();
         // A finding that was not shrunk has no file of its own, so only its group can say how to reproduce it.
         let has_files = *remembers && night.seen().all(|finding| !finding.is_provisional);
         shown.groups.retain(|group| !(has_files && group.is_failure));
-        let mut text = campaign_text(workloads, &shown, &night.headline, missing.as_deref());
-        let after_headline = text.find("\n\n").map_or(0, |end| end + 2);
-        text.insert_str(after_headline, &report.changes());
+        let mut screen =
+            Screen::from(wrap(&night.headline.to_string(), 0, 2) + "\n" + &report.changes());
+        if let Some(required) = required {
+            // A finding that is accepted still violates something.
+            let has_passed = night.headline.mark == Mark::Holds && night.seen().next().is_none();
+            *screen.part() += &required.after_test(has_passed);
+        }
+        screen.append(campaign_screen(workloads, &shown, &night.headline, missing.as_deref()));
         for (place, line) in power.iter().enumerate() {
-            entry(&mut text, if place == 0 { "power" } else { "" }, line);
+            entry(screen.part(), if place == 0 { "power" } else { "" }, line);
         }
-        text += &if *remembers {
-            report.text(self.outcome.is_interrupted)
+        screen.append(if *remembers {
+            report.findings(self.outcome.is_interrupted)
         } else {
-            report.identifiers()
-        };
-        text += &self.reports();
-        text.push('\n');
-        if let Some(scope) = &self.scope {
-            text += &scope_text(&workloads[0], manifest.workloads[0].software.as_deref(), scope);
-        }
-        text += &episodes_text(&self.episodes);
-        text += &report.caveats();
+            report.identifiers().into()
+        });
+        screen.append(self.reports());
+        screen.part().push('\n');
+        screen.append(self.tested());
+        screen.append(report.caveats());
         if self.is_saved()
             && manifest.is_of_another_version()
             && tally.groups.iter().any(|group| group.file.is_none())
@@ -319,7 +349,7 @@ impl Reported {
             let version = &manifest.quorate;
             let why =
                 format!("only quorate {version}, which found them, can reproduce some findings");
-            entry(&mut text, "note", &why);
+            entry(screen.part(), "note", &why);
         }
         let is_allowed = |group: &Group| {
             !group.is_failure
@@ -328,7 +358,7 @@ impl Reported {
         };
         if tally.groups.iter().any(is_allowed) {
             entry(
-                &mut text,
+                screen.part(),
                 "note",
                 "These settings allow the anomalies that are marked \"found\", so they do not fail the campaign. To fail on them, add --expect linearizable.",
             );
@@ -339,7 +369,7 @@ impl Reported {
                 "{} of {} runs of {} ended at a finding, and tested little else",
                 one.failed, one.runs, one.name
             );
-            entry(&mut text, "note", &why);
+            entry(screen.part(), "note", &why);
         }
         if let Some(time) = time {
             let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
@@ -349,11 +379,16 @@ impl Reported {
             } else {
                 String::new()
             };
-            entry(&mut text, "time", &format!("The runs took {all}.{more}"));
+            entry(
+                screen.optional(Rank::Background),
+                "time",
+                &format!("The runs took {all}.{more}"),
+            );
         }
-        text += &near_misses_text(self.misses);
-        text += &format!("stored       {}\n", dir.join("rows.jsonl").display());
-        text + &page.map(|page| format!("page         {}\n", page.display())).unwrap_or_default()
+        *screen.optional(Rank::Detail) += &near_misses_text(self.misses);
+        *screen.part() += &format!("stored       {}\n", dir.join("rows.jsonl").display());
+        screen.part().extend(page.map(|page| format!("page         {}\n", page.display())));
+        screen
     }
 }
 
@@ -369,6 +404,7 @@ impl OutcomeArgs {
         &self,
         reported: &mut Reported,
         nights: &Nights,
+        is_detailed: bool,
         next: &dyn Fn(&Campaign, Retyped) -> Option<Next>,
     ) -> Result<Exit> {
         let night = &reported.concluded.night;
@@ -376,13 +412,19 @@ impl OutcomeArgs {
         let saved =
             reported.concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
         let report = NightReport { night, saved: &saved, folder: &reported.findings };
-        write_for_ci(&self.ci, &reported.outcome.campaign, &reported.concluded, &reported.findings);
+        write_for_ci(
+            &self.ci,
+            &reported.outcome.campaign,
+            &reported.concluded,
+            &reported.findings,
+            &reported.tested().whole(),
+        );
         if let Some(error) = reported.outcome.unsaved.0.take_if(|_| exit != Exit::NotAsExpected) {
             return Err(error);
         }
         let page = nights.page().filter(|_| reported.place.is_some());
         let text = || {
-            ended(reported.text(&report, page), &night.headline, |line| {
+            ended_on_screen(&reported.screen(&report, page), is_detailed, &night.headline, |line| {
                 // The text has said how to accept a change, and no further run would undo it.
                 let is_only_worse = exit == Exit::NotAsExpected
                     && night.findings.iter().all(|it| !it.status.fails());

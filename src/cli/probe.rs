@@ -77,6 +77,9 @@ pub(super) struct ProbeArgs {
     /// Also write the result as a page.
     #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]
     html: Option<OutputFile>,
+    /// Print all that is known, instead of one screen.
+    #[arg(long)]
+    details: bool,
     #[command(flatten)]
     ci: CiArgs,
     #[command(flatten)]
@@ -85,8 +88,10 @@ pub(super) struct ProbeArgs {
 
 fn refuse_unused(matches: &ArgMatches) -> Result<()> {
     let Some((name, given)) = matches.subcommand() else { return Ok(()) };
-    for option in
-        super::help::ALL.find_subcommand(name).into_iter().flat_map(clap::Command::get_arguments)
+    for option in super::grammar::with(name)
+        .find_subcommand(name)
+        .into_iter()
+        .flat_map(clap::Command::get_arguments)
     {
         if let Some(name) = option.get_long().filter(|name| UNUSED.contains(name))
             && given.value_source(option.get_id().as_str()) == Some(ValueSource::CommandLine)
@@ -115,6 +120,7 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         bail!("--timeout 0: no operation could succeed; expected a time such as 12s");
     }
     let mut plans = Vec::new();
+    let mut required = None;
     for ProbeArgs { workload: path, target, .. } in each_setting(args)? {
         let resolved = target.for_probe(path.as_deref(), args.allow_outage)?.resolve(
             path.as_deref(),
@@ -135,6 +141,7 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         {
             return Ok(exit);
         }
+        required = resolved.required.as_ref().map(quorate_output::report::Required::of);
         plans.push((prepare_machine(&plan)?, plan));
     }
     let (interrupt, mut all) = (Interrupt::listen()?, Vec::new());
@@ -147,7 +154,10 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         }
     }
     let report = ProbeReport::new(&all, plans.len());
-    args.output.print(|| report.json(), || report.text())?;
+    args.output.print(
+        || report.json(),
+        || super::next::on_screen(&report.screen(required.as_ref()), args.details, None),
+    )?;
     args.ci.write(&report.junit(), &report.markdown());
     if let Some(file) = &args.html {
         file.write_view(|| report.page());

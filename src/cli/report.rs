@@ -163,7 +163,7 @@ fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &OutputFile) -> Result<Exi
         path.display(),
         fit(&night.headline.to_string()),
         report.changes(),
-        report.caveats()
+        report.caveats().whole()
     ))?;
     Ok(Exit::AsExpected)
 }

@@ -6,7 +6,7 @@ use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 use quorate_engine::explain::{Accepted, Checkout, Lint};
 use quorate_engine::workloads::Caveats;
-use quorate_output::report::{Document, Linted, required};
+use quorate_output::report::{Document, Linted, Required};
 
 use super::database::DatabaseArgs;
 use super::files::{Kind, OutputFile, edit};
@@ -117,10 +117,9 @@ impl RepositoryArgs {
             }
         }
         let report = lint.report(&head, base.as_ref(), &accepted);
-        let words = required(lint.requirements).join(", ");
         let linted = Linted {
             report: &report,
-            required: if words.is_empty() { "reads and writes work" } else { &words },
+            required: &Required::of(lint.requirements),
             is_detailed: shown.is_detailed,
         };
         if let Some(path) = shown.junit {

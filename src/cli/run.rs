@@ -39,6 +39,8 @@ use super::worlds::{check_hosts, enter_namespace_of_user, reject_unsupported, wo
 const OPS_UNLIMITED: i64 = 1_000_000_000;
 
 const EXAMPLES: &str = "Examples:
+  quorate run -n 3 -r 1 -w 2
+      three simulated replicas; reads ask one, and writes wait for two
   quorate run cassandra --rf 3 --read ONE --write ONE --nemesis partition
       a simulated Cassandra, whose reads are stale with these settings
   quorate run --system etcd --nemesis partition,kill --duration 20s
@@ -110,7 +112,7 @@ pub(super) struct RunArgs {
     /// Also copy the page of the run to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "record_only", value_parser = Kind::Page.option())]
     html: Option<OutputFile>,
-    /// Also print the result for each consistency model, and all figures on staleness.
+    /// Print all that is known instead of one screen, such as the result for each consistency model.
     #[arg(long)]
     details: bool,
     #[command(flatten)]
@@ -221,7 +223,14 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         performed = perform(args, &workload, (&dir, &info), interrupt)?;
     }
     let Performed { outcome, trace, was_interrupted } = performed;
-    let ended = Ended { args, workload: &workload, dir: &dir, info: &info, was_interrupted };
+    let ended = Ended {
+        args,
+        required: resolved.required.as_ref(),
+        workload: &workload,
+        dir: &dir,
+        info: &info,
+        was_interrupted,
+    };
     match outcome {
         Outcome::Checked(checked) => ended.print(&checked, trace),
         Outcome::Unchecked { run, headline } => ended.print_unchecked(&run, headline),

@@ -11,6 +11,21 @@ const MOST: usize = 100;
 /// Width of text if standard output is not a terminal.
 const USUAL: usize = 80;
 
+/// The lines of one screen.
+const LINES: usize = 30;
+
+/// The most lines of an answer; `None` if `QUORATE_LINES=0` asks for whole answers, as suits a log.
+pub(super) fn lines() -> Option<usize> {
+    let Ok(given) = std::env::var("QUORATE_LINES") else { return Some(LINES) };
+    let lines = given.parse().unwrap_or_else(|_| {
+        quorate_engine::support::text::warn_once(&format!(
+            "QUORATE_LINES={given} is ignored; expected a number"
+        ));
+        LINES
+    });
+    (lines > 0).then_some(lines)
+}
+
 /// The width of text in columns.
 pub(super) fn columns() -> usize {
     width().map_or(USUAL, |width| width.clamp(LEAST, MOST))
@@ -28,7 +43,7 @@ fn shows_colours() -> bool {
     io::stdout().is_terminal() && !is_set("NO_COLOR") && !is_dumb
 }
 
-/// Colours the verdict signs at the beginning of lines, if standard output shows colours.
+/// Colours the verdict signs at the beginning of lines and of requirements, if standard output shows colours.
 pub(super) fn painted(text: &str) -> String {
     if !shows_colours() {
         return text.to_owned();
@@ -36,13 +51,20 @@ pub(super) fn painted(text: &str) -> String {
     text.split_inclusive('\n').map(with_sign).collect()
 }
 
-fn with_sign(line: &str) -> String {
+fn with_sign(whole: &str) -> String {
+    let labels = ["required ", "result "];
+    let line = labels
+        .iter()
+        .find_map(|label| whole.strip_prefix(label))
+        .unwrap_or(whole)
+        .trim_start_matches(' ');
+    let margin = &whole[..whole.len() - line.len()];
     for (sign, colour) in [("✓", 32), ("✗", 31), ("?", 33)] {
         if let Some(rest) = line.strip_prefix(sign).filter(|rest| rest.starts_with(' ')) {
-            return format!("\u{1b}[1;{colour}m{sign}\u{1b}[0m{rest}");
+            return format!("{margin}\u{1b}[1;{colour}m{sign}\u{1b}[0m{rest}");
         }
     }
-    line.to_owned()
+    whole.to_owned()
 }
 
 /// Standard error for a log, which quotes servers and programs: hidden characters are spelled out.

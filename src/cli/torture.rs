@@ -100,6 +100,9 @@ pub(super) struct TortureArgs {
     /// File of `quorate calibrate --save`, to report how likely these runs were to catch bugs.
     #[arg(long, value_name = "FILE")]
     calibration: Option<PathBuf>,
+    /// Print all that is known, instead of one screen.
+    #[arg(long)]
+    details: bool,
     #[command(flatten)]
     outcome: OutcomeArgs,
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
@@ -120,6 +123,17 @@ impl TortureArgs {
     pub(super) fn resolve_only(&self) -> Option<Resolved> {
         (self.workloads.len() < 2)
             .then(|| self.with_options(self.workloads.first().map(PathBuf::as_path)).ok())?
+    }
+
+    /// Whether the options fit a simulated campaign.
+    pub(super) fn has_simulated_plan(&self) -> bool {
+        let workload = self
+            .resolve_only()
+            .map(|resolved| resolved.workload)
+            .filter(|workload| !workload.is_real());
+        workload.is_some_and(|workload| {
+            self.plan(vec![workload]).and_then(|mut plan| self.live(&mut plan)).is_ok()
+        })
     }
 
     /// A workload for a campaign. Without a file, a database is only expected to keep its guarantee, and
@@ -253,6 +267,12 @@ impl TortureArgs {
             return tested.after_too_little();
         }
         tested.without_guarantee().or_else(|| {
+            // Longer runs would not fit into the same limit.
+            if let Some(time) = self.time.filter(|_| tested.workload.is_real()) {
+                let minutes =
+                    (3 * time.max(3 * tested.workload.clients.time_limit)).div_ceil(60 * SECOND);
+                tested.line = tested.line.with("time-limit", format!("{minutes}m"));
+            }
             tested
                 .lengthened(
                     manifest.ops,
@@ -309,6 +329,7 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
 fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     ensure_new_seeds(args, nights)?;
     let mut workloads = Vec::new();
+    let mut required = None;
     let paths = args.workloads.iter().map(|path| Some(path.as_path()));
     for path in paths.chain(args.workloads.is_empty().then_some(None)) {
         let mut resolved = args.with_options(path)?;
@@ -322,6 +343,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         {
             return Ok(exit);
         }
+        required = resolved.required.as_ref().map(quorate_output::report::Required::of);
         workloads.push(args.varied(path, resolved));
     }
     let (workloads, origins): (_, Vec<_>) = workloads.into_iter().unzip();
@@ -376,6 +398,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let mut outcome = Outcome::new(campaign, store, is_interrupted);
     (outcome.power, outcome.time, outcome.unsaved, outcome.is_repeated) =
         (power, time, unsaved, is_repeated);
+    outcome.required = required;
     outcome.store_verdict(nights, &args.outcome.ci)?;
     extra::attempt("shrinking", || {
         trials.shrink_real_failures(&outcome.store, &outcome.campaign.tally)
@@ -383,9 +406,9 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let mut reported = outcome.conclude(nights, (interrupt, trials.last_deadline()), quiet)?;
     // In an archive, a night that has reached its time limit is finished.
     let can_continue = nights.target().is_none() || args.store.is_some() || is_interrupted;
-    let exit = args
-        .outcome
-        .print(&mut reported, nights, &|campaign, line| args.next(campaign, can_continue, &line));
+    let exit = args.outcome.print(&mut reported, nights, args.details, &|campaign, line| {
+        args.next(campaign, can_continue, &line)
+    });
     reported.publish(nights, &[]);
     exit
 }

@@ -80,6 +80,8 @@ mod repositories;
 #[path = "../common/runbooks.rs"]
 mod runbooks;
 mod runs;
+#[cfg(unix)]
+mod screen;
 mod shards;
 mod shell;
 #[path = "../common/skip.rs"]

@@ -37,6 +37,8 @@ impl Shell {
         command.args(arguments.split_whitespace()).current_dir(self.dir.path());
         // Keeps the records of running harnesses separate from those of other tests.
         command.env("XDG_STATE_HOME", self.path("state"));
+        // What fits a screen depends on the findings, so only the tests of screens shorten answers.
+        command.env("QUORATE_LINES", "0");
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }

@@ -56,7 +56,7 @@ def having(option: str) -> list[str]:
     return [line for page in PAGES for line in commands(page) if option in line]
 
 
-def follow(host: Hosts, lines: list[str]) -> None:
+def follow(host: Hosts, lines: list[str], *, fits_screen: bool = False) -> None:
     assert lines
     folder = host.dir
     for line in lines:
@@ -65,9 +65,11 @@ def follow(host: Hosts, lines: list[str]) -> None:
             continue
         expected = re.search(r"# exits with (\d)", line)
         shortened = re.sub(r"--time-limit \d+m\b", "--time-limit 90s", line)
-        script = f'cd "$0" && PATH="$1:$PATH" && {shortened}'
+        script = f'unset QUORATE_LINES && cd "$0" && PATH="$1:$PATH" && {shortened}'
         called = host.run(["bash", "-c", script, folder, Path(QUORATE).parent], check=False)
         assert called.code == int(expected[1] if expected else 0), (line, called)
+        if fits_screen and re.match(r"quorate (run|explain|probe|torture) ", line):
+            assert len(called.out.splitlines()) <= 30, (line, called)
 
 
 def start_etcd(host: Hosts) -> None:
@@ -89,7 +91,8 @@ def test_a_reader_follows_the_page(page: Path) -> None:
                 host.write(name, text)
         if any("--connect" in line for line in lines):
             start_etcd(host)
-        follow(host, ["quorate init --examples", *lines])
+        is_first = page in (PROJECT / "README.md", PROJECT / "docs/tutorial.md")
+        follow(host, ["quorate init --examples", *lines], fits_screen=is_first)
 
 
 @pytest.mark.parametrize("command", commands_in_sentences())

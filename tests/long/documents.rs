@@ -28,6 +28,7 @@ fn output(command: &str, dir: &Path) -> String {
     let output = Command::new("sh")
         .args(["-c", &format!("\"$QUORATE\" {arguments}")])
         .env("QUORATE", env!("CARGO_BIN_EXE_quorate"))
+        .env_remove("QUORATE_LINES")
         .current_dir(dir)
         .output()
         .expect("it starts");
@@ -166,4 +167,16 @@ fn every_setting_is_documented() {
     let (before, rest) = text.split_once("| setting |").expect("it has the table");
     let (_, after) = rest.split_once("\n\n").expect("text after the table");
     expect_file![path].assert_eq(&format!("{before}{}\n{after}", settings()));
+}
+
+#[test]
+fn the_guide_is_short_and_quotes_its_rust_test() {
+    let read = |path: &str| fs::read_to_string(root().join(path)).expect("it is readable");
+    let contents = read("docs/README.md");
+    let guide = contents.split("\n## ").find(|section| section.starts_with("Guide")).unwrap();
+    let pages = guide.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+    let words: usize =
+        pages.map(|page| read(&format!("docs/{page}")).split_whitespace().count()).sum();
+    assert!((10_000..=30_000).contains(&words), "{words}");
+    assert!(read("docs/histories.md").contains(&read("checker/tests/own_history.rs")));
 }

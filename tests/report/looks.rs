@@ -113,3 +113,24 @@ fn a_report_of_100_000_operations_opens() {
         println!("100,000 operations: {size} bytes, opened and drawn in {} ms", took.as_millis());
     });
 }
+
+#[test]
+fn both_quorums_and_the_guilty_read_are_in_view_at_once() {
+    in_browser(|browser| {
+        for (n, r, w) in [(3, 1, 2), (5, 2, 3)] {
+            let reports = Reports::new();
+            let options = format!("-n {n} -r {r} -w {w} --nemesis partition --seed 2 --ops 3000");
+            let page = reports.of_run("quorums", &options);
+            for look in LOOKS {
+                browser.look(look);
+                browser.open(&page);
+                let used = "[...document.querySelectorAll('.quorum')].map(card => card.querySelectorAll('.used').length)";
+                assert_eq!(browser.value(used), json!([w, r]));
+                browser.until(
+                    "[...document.querySelectorAll('.quorum, .bar.guilty')].map(part => part.getBoundingClientRect())
+                        .every(box => box.bottom <= innerHeight && box.right <= innerWidth)",
+                );
+            }
+        }
+    });
+}

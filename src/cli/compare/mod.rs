@@ -360,6 +360,13 @@ impl CompareArgs {
         Ok(plan)
     }
 
+    /// Whether the options fit a comparison.
+    pub(super) fn has_plan(&self) -> bool {
+        let lacks_gate =
+            self.baseline.is_none() && (self.tolerance.is_some() || self.max_rounds.is_some());
+        !lacks_gate && TempDir::anywhere().is_ok_and(|scratch| self.plan(scratch.path()).is_ok())
+    }
+
     /// Whether the method of a release before 0.2.0 is asked for, and no option that only today's method has.
     fn is_paced(&self) -> bool {
         before_0_2()

@@ -17,8 +17,8 @@ use quorate_engine::model::protocol::{Configuration, Protocol};
 use quorate_engine::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
 use quorate_engine::workloads::{File, Overrides, RunSpec};
 use quorate_output::report::{
-    drawing, entry, explained, explained_by_data_centre, explained_json, guarantee_json,
-    guarantee_text, quorum_headline, survival,
+    Screen, drawing, entry, explained, explained_by_data_centre, explained_json, explained_screen,
+    guarantee_json, guarantee_text, quorum_headline, survival,
 };
 use serde_json::{Value, json};
 
@@ -28,6 +28,7 @@ use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::locate::LocationArgs;
+use super::next::on_screen;
 use super::output::OutputArgs;
 use crate::cli::files::{Kind, OutputFile};
 
@@ -185,6 +186,7 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
     let circumstances = Circumstances {
         options: &subject.options.unwrap_or_default(),
         question: &subject.question,
+        folder: args.database.folder()?,
         fail: &args.figures.fail,
         reads: args.strategy.reads()?.mean(),
         svg: args.svg.as_ref().filter(|_| !before_0_2()),
@@ -220,10 +222,17 @@ fn show_quorums(args: &ExplainArgs) -> Result<Exit> {
                 "",
                 &format!("This is for {store}. There, each operation needs both quorums."),
             );
+            if !promise.remedy.is_empty() {
+                entry(&mut text, "remedy", &promise.remedy);
+            }
             text.push('\n');
             json["promise"] = json!(promise);
         }
-        (text + &explained(explanation), json)
+        let mut screen = Screen::from(text);
+        screen.append(explained_screen(explanation));
+        let needs_strategy =
+            plain.is_none() || args.about_quorums().is_some() || args.strategy.is_given();
+        (on_screen(&screen, args.questions.details || needs_strategy, None), json)
     })?;
     args.output.print(|| json, || text)?;
     Ok(Exit::AsExpected)

@@ -324,6 +324,11 @@ impl FigureArgs {
 }
 
 impl StrategyArgs {
+    /// Whether the goal or the load differs from the default.
+    pub(super) fn is_given(&self) -> bool {
+        self.read_fraction != ["0.5"] || !matches!(self.optimize, GoalArg::Load) || self.spare > 0
+    }
+
     pub(super) fn reads(&self) -> Result<ReadFraction> {
         let share = |text: &String| {
             let (share, weight) = text.split_once(':').unwrap_or((text, "1"));

@@ -8,7 +8,9 @@ const EXAMPLES_MOST: usize = 3;
 const MARGIN: usize = 26;
 
 /// What the usual options of large commands do, in one line. `--help` has the whole description.
-const SUMMARIES: [(&str, &str); 34] = [
+const SUMMARIES: [(&str, &str); 36] = [
+    ("r", "Number of replicas that a read asks"),
+    ("w", "Number of replicas that a write waits for"),
     ("like", "Simulate a database: cassandra, kafka, postgres, …"),
     ("system", "Start the real database on this machine"),
     ("connect", "Use a cluster that runs, such as etcd://HOST"),
@@ -47,7 +49,7 @@ const SUMMARIES: [(&str, &str); 34] = [
 
 /// The usual options of the commands that have many.
 const USUAL: [(&str, &str); 15] = [
-    ("run", "like system connect n rf read write set nemesis duration seed details"),
+    ("run", "n r w system connect rf read write nemesis duration seed details"),
     ("explain", "from connect nodes racks rf read write set failures consistency html details"),
     (
         "torture",

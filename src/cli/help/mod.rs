@@ -139,7 +139,7 @@ fn by_task(command: &Command, tasks: &[(&str, &[&str])]) -> String {
     text
 }
 
-/// The index of an option's subject in [`SUBJECTS`]. Every start of the program asks this thousands of times.
+/// The index of an option's subject in [`SUBJECTS`].
 fn subject_of(option: &Arg) -> Option<usize> {
     static BY_OPTION: LazyLock<BTreeMap<&str, usize>> = LazyLock::new(|| {
         let mut by_option = BTreeMap::new();

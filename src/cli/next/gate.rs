@@ -107,10 +107,10 @@ pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) 
     )
 }
 
-/// Without a gate: the command with the strongest remedy that still survives a failure.
+/// Without a gate: the command with the strongest remedy that still survives a failure, or else with the nearest one.
 pub(in crate::cli) fn for_remedy(group: &Group) -> Option<Next> {
     let (all, own) = (&group.remedies.changes, group.answer.guarantee.config.choice().ok()?);
-    let remedy = all.iter().rfind(|it| !it.is_fragile)?;
+    let remedy = all.iter().rfind(|remedy| !remedy.is_fragile).or(all.first())?;
     let changed = own.nearest_first().into_iter().find(|it| it.arguments() == remedy.arguments)?;
     let line = Retyped::own()?.with_settings(own.system, &changed.changes_from(&own));
     Next::checked(format!("This shows the cluster with {}", remedy.change), &line)

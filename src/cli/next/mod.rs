@@ -8,15 +8,16 @@ use std::path::Path;
 
 use quorate_engine::runs::judge::Headline;
 use quorate_engine::support::escape;
-use quorate_output::report::{continued_command, entry};
+use quorate_output::report::{Screen, continued_command, entry};
 use tracing::subscriber::{NoSubscriber, with_default};
 
 pub(super) use self::gate::{for_gate, for_remedy, for_requirements};
 pub(super) use self::runs::{Tested, for_budget};
+use super::terminal;
 use super::vocabulary::Retyped;
 
-/// The lines of a usual terminal, apart from the prompt.
-const SCREEN: usize = 23;
+/// The lines of a small terminal, apart from the prompt.
+const SMALL_SCREEN: usize = 23;
 
 /// A command, and what it achieves.
 #[derive(Debug, Clone)]
@@ -51,24 +52,47 @@ impl Next {
     }
 }
 
+/// An answer that leaves room on its screen for the next command, unless it `is_detailed`.
+pub(super) fn on_screen(answer: &Screen, is_detailed: bool, next: Option<Next>) -> String {
+    let advice = next.map(|next| format!("\n{}", next.text())).unwrap_or_default();
+    shortened(answer, is_detailed, &advice) + &advice
+}
+
+fn shortened(answer: &Screen, is_detailed: bool, end: &str) -> String {
+    match terminal::lines().filter(|_| !is_detailed) {
+        Some(lines) => answer.fitted(lines.saturating_sub(end.lines().count())),
+        None => answer.whole(),
+    }
+}
+
 /// A text with its end. `next` gets the user's command line, unless the result is as expected.
 pub(super) fn ended(
-    mut text: String,
+    text: String,
     headline: &Headline,
     next: impl FnOnce(Retyped) -> Option<Next>,
 ) -> String {
-    let (mut again, mut advice) = (String::new(), String::new());
+    ended_on_screen(&text.into(), true, headline, next)
+}
+
+/// The same for a text that can be shortened.
+pub(super) fn ended_on_screen(
+    answer: &Screen,
+    is_detailed: bool,
+    headline: &Headline,
+    next: impl FnOnce(Retyped) -> Option<Next>,
+) -> String {
+    let mut advice = String::new();
     // The warnings of the commands that are tried are not about this one.
     if headline.exit_code() != 0
         && let Some(next) = with_default(NoSubscriber::new(), || next(Retyped::own()?))
     {
-        advice = next.text();
+        advice = format!("\n{}", next.text());
     }
-    if text.lines().count() + advice.lines().count() > SCREEN {
-        entry(&mut again, "result", &escape::line(&headline.to_string()));
-    }
-    if !(again.is_empty() && advice.is_empty()) {
-        text += &format!("\n{again}{advice}");
-    }
-    text
+    let text = shortened(answer, is_detailed, &advice);
+    let mut again = "\n".to_owned();
+    entry(&mut again, "result", &escape::line(&headline.to_string()));
+    let once = format!("{text}{advice}");
+    let twice = format!("{text}{again}{}", advice.trim_start());
+    let fits = |text: &str| terminal::lines().is_some_and(|lines| text.lines().count() <= lines);
+    if once.lines().count() <= SMALL_SCREEN || fits(&once) && !fits(&twice) { once } else { twice }
 }

@@ -10,6 +10,7 @@ use quorate_engine::worlds::Target;
 
 use super::{Next, Retyped};
 use crate::cli::Command;
+use crate::cli::requirements::CONDITIONS;
 use crate::cli::target::Resolved;
 
 /// Each try parses a command line, and resolves its workload.
@@ -60,8 +61,8 @@ fn resolved(line: &Retyped) -> Option<Resolved> {
 }
 
 impl Tested<'_> {
-    /// The modes of a real database that guarantee what is expected, with as few changes as possible.
-    fn stronger_modes(&self) -> Option<Retyped> {
+    /// The modes of a real database that are enough, with as few changes as possible.
+    fn stronger_modes(&self, is_enough: &dyn Fn(&RunSpec) -> bool) -> Option<Retyped> {
         let real = self.workload.real()?;
         let facts = real.system.facts();
         let is_strong = |(read, write): &(&'static str, &'static str)| {
@@ -72,7 +73,7 @@ impl Tested<'_> {
                 _ => return false,
             };
             (own.modes.read, own.modes.write) = (read, write);
-            lacking(&workload).is_none()
+            is_enough(&workload)
         };
         let all = facts
             .reads
@@ -125,7 +126,10 @@ impl Tested<'_> {
     fn stronger(&self) -> Option<Next> {
         let purpose = format!("These settings guarantee {}", lacking(self.workload)?);
         if self.workload.is_real() {
-            return Next::checked(purpose, &self.stronger_modes()?);
+            return Next::checked(
+                purpose,
+                &self.stronger_modes(&|workload| lacking(workload).is_none())?,
+            );
         }
         let all = if let Some(database) = resolved(&self.line)?.workload.database {
             self.other_settings(&database.choice())
@@ -147,6 +151,40 @@ impl Tested<'_> {
         let clocks =
             if with_skew.condition < found.promise().condition { ", if clocks agree" } else { "" };
         Some(Next::new(purpose + clocks, line))
+    }
+
+    /// Settings that guarantee more than these do, though less than is expected. Also returns their guarantee in words.
+    fn nearest_to_expected(&self) -> Option<(Retyped, String)> {
+        let own = self.workload.promise().condition;
+        if self.workload.is_real() {
+            let mut stronger =
+                CONDITIONS.iter().map(|(condition, _)| *condition).filter(|condition| {
+                    *condition > own.max(Condition::WrittenValues) && condition.implies(own)
+                });
+            return stronger.find_map(|condition| {
+                let line =
+                    self.stronger_modes(&|workload| workload.promise().condition == condition)?;
+                Some((line, condition.name().to_owned()))
+            });
+        }
+        let database = resolved(&self.line)?.workload.database?;
+        let choice = database.choice();
+        let mut remedies = choice.remedies(self.workload.hazards()).changes;
+        remedies.retain(|remedy| remedy.condition > Condition::WrittenValues);
+        let remedy = remedies.iter().rfind(|remedy| !remedy.is_fragile).or(remedies.last())?;
+        let changed = choice
+            .nearest_first()
+            .into_iter()
+            .find(|other| other.arguments() == remedy.arguments)?;
+        let mut words = remedy.condition.name().to_owned();
+        for (applies, clause) in [
+            (remedy.keeps_acknowledged, " without losses in a failover"),
+            (remedy.needs_clocks, " if clocks agree"),
+            (remedy.is_fragile, ", but stop at the first failure"),
+        ] {
+            words += if applies { clause } else { "" };
+        }
+        Some((self.line.with_settings(choice.system, &changed.changes_from(&choice)), words))
     }
 
     /// Expects only what is guaranteed, without the faults that leave no guarantee.
@@ -177,19 +215,21 @@ impl Tested<'_> {
     /// After a violation; `None` unless the settings allow it.
     pub(in crate::cli) fn after_violation(&self) -> Option<Next> {
         let start = format!("No options were found that guarantee {}. ", lacking(self.workload)?);
+        let next = self.stronger();
         // The servers of the user's own cluster have further settings, so it need not settle for less.
-        self.stronger()
-            .or_else(|| self.weaker(&start).filter(|_| !self.workload.target.is_existing()))
+        if next.is_some() || self.workload.target.is_existing() {
+            return next;
+        }
+        let nearest = self.nearest_to_expected().and_then(|(line, guarantee)| {
+            let line = line.without(&["consistency"]).with("expect", "promise");
+            Next::checked(format!("{start}These guarantee {guarantee}"), &line)
+        });
+        nearest.or_else(|| self.weaker(&start))
     }
 
     /// After no violation was seen; `None` if the settings guarantee what is expected.
     pub(in crate::cli) fn without_guarantee(&self) -> Option<Next> {
         lacking(self.workload)?;
-        if self.workload.expect == Expectation::Linearizable
-            && self.workload.promise().condition > Condition::WrittenValues
-        {
-            return self.weaker("");
-        }
         self.after_violation().or_else(|| self.weaker(""))
     }
 

@@ -4,7 +4,7 @@ use anyhow::{Error, Result};
 use quorate_engine::explain::{Options, Requirements};
 use quorate_engine::runs::judge::gate::Obstacle;
 use quorate_engine::workloads::RunSpec;
-use quorate_output::report::{entry, required, wrap};
+use quorate_output::report::{Required, entry, wrap};
 use serde_json::json;
 
 use super::deployment_of;
@@ -42,11 +42,11 @@ impl Test<'_> {
         ci: &CiArgs,
         output: OutputArgs,
     ) -> Result<Option<Exit>> {
-        let Some(Obstacle { headline, unmet }) = self.obstacle()? else { return Ok(None) };
+        let Some(Obstacle { headline, unmet, marks }) = self.obstacle()? else { return Ok(None) };
         let name = &self.workload.name;
         let mut text = wrap(&headline.to_string(), 0, 2) + "\n" + &wrap(name, 0, 2);
         if let Some(requirements) = self.required {
-            entry(&mut text, "required", &required(requirements).join(", "));
+            text += &Required::of(requirements).text(&|kind| marks.get(kind));
         }
         for (place, missed) in unmet.iter().enumerate() {
             entry(&mut text, if place == 0 { "missed" } else { "" }, &missed.why);

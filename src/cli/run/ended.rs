@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result};
 use quorate_checker::{Conclusion, Gap};
+use quorate_engine::explain::Requirements;
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::protocol::Object;
 use quorate_engine::runs::judge::{Headline, checked_as};
@@ -15,18 +16,19 @@ use quorate_engine::workloads::RunSpec;
 use quorate_engine::worlds::WorldKind;
 use quorate_engine::worlds::live::LiveError;
 use quorate_output::report::{
-    Contexts, Document, RunText, TraceBuilder, VerdictFile, counted, entry, judged_with_timing,
-    last_faults, wrap,
+    Contexts, Document, Rank, RunText, Screen, TraceBuilder, VerdictFile, counted, entry,
+    last_faults, run_screen, wrap,
 };
 
 use super::{RunArgs, again};
-use crate::cli::next::{Next, Tested, ended, for_budget};
+use crate::cli::next::{Next, Tested, ended, ended_on_screen, for_budget};
 use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, failure_page, print, report};
 
 pub(super) struct Ended<'a> {
     pub(super) args: &'a RunArgs,
     pub(super) workload: &'a RunSpec,
+    pub(super) required: Option<&'a Requirements>,
     pub(super) dir: &'a RunDir,
     pub(super) info: &'a RunInfo,
     /// Whether the user has asked the run to stop.
@@ -49,9 +51,12 @@ impl Ended<'_> {
         self.args.output.print(
             || verdict,
             || {
-                ended(self.text(checked, &contexts), &verdict.headline, |line| {
-                    self.next(checked, line)
-                })
+                ended_on_screen(
+                    &self.screen(checked, &contexts),
+                    self.args.details,
+                    &verdict.headline,
+                    |line| self.next(checked, line),
+                )
             },
         )?;
         self.args.write_page(self.dir);
@@ -173,7 +178,7 @@ impl Ended<'_> {
             );
         }
         let (text, again) = (Document::from(result).with_body(&body).text(), again(dir, info));
-        let files = files_text(dir, &again);
+        let files = files(dir, &again).whole();
         args.output.print(
             || result,
             || ended(text + &files, &result.headline, |_| Some(Next::page(dir.path()))),
@@ -209,7 +214,7 @@ impl Ended<'_> {
     }
 
     /// The result for the terminal, with the command that repeats the run.
-    fn text(&self, checked: &Checked, contexts: &Contexts) -> String {
+    fn screen(&self, checked: &Checked, contexts: &Contexts) -> Screen {
         let Self { args, workload, dir, info, .. } = *self;
         let (timing, caveats) = (&checked.timing, &checked.verdict.caveats);
         let measured = (checked.duration, checked.traffic, timing);
@@ -223,25 +228,28 @@ impl Ended<'_> {
         let shown = RunText {
             caveats,
             levels,
+            required: self.required,
             grounds: Some(&checked.grounds),
             world: Some(info.world),
             is_detailed: args.details,
         };
-        let mut text = judged_with_timing(workload, info.seed, measured, &checked.judged, shown);
-        text += &contexts.text();
+        let mut screen = run_screen(workload, info.seed, measured, &checked.judged, shown);
+        *screen.optional(Rank::Helpful) += &contexts.text();
         if let Some(cut) = checked.cut {
-            text += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
+            *screen.part() += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
         } else if checked.was_stopped {
             let by =
                 if self.was_interrupted { "interrupted" } else { "stopped at the first violation" };
-            text += &format!("\nThe run was {by}; the result covers everything up to then.\n");
+            *screen.part() +=
+                &format!("\nThe run was {by}; the result covers everything up to then.\n");
         }
         if info.world != WorldKind::Sim && !timing.text().is_empty() {
-            text.push('\n');
-            entry(&mut text, "took", &format!("{}.", timing.text()));
+            let out = screen.optional(Rank::Background);
+            out.push('\n');
+            entry(out, "took", &format!("{}.", timing.text()));
             if timing.quantiles().any(|(_, times)| times.p99 > 2 * workload.sim.timeout) {
                 entry(
-                    &mut text,
+                    out,
                     "",
                     "These times include the wait for a free client, when the cluster fell behind the rate.",
                 );
@@ -251,29 +259,31 @@ impl Ended<'_> {
         if workload.target.is_existing() {
             again = again.replace(" --world processes", "");
         }
-        text.push('\n');
+        screen.optional(Rank::Background).push('\n');
         if args.ops.is_none()
             && !checked.was_stopped
             && args.time_limit.is_some_and(|limit| checked.duration < limit / 2)
         {
             entry(
-                &mut text,
+                screen.part(),
                 "note",
                 "The operations of the workload were done long before --time-limit; --duration runs for a given time.",
             );
         }
-        text + &files_text(dir, &again)
+        screen.append(files(dir, &again));
+        screen
     }
 }
 
 /// Where a run is, and the command that repeats it.
-fn files_text(dir: &RunDir, again: &str) -> String {
-    let mut text = format!("run          {}\n", dir.path().display());
+fn files(dir: &RunDir, again: &str) -> Screen {
+    let mut screen = Screen::from(format!("run          {}\n", dir.path().display()));
     let page = dir.file("report.html");
     if page.exists() {
-        text += &format!("report       {}\n", page.display());
+        *screen.optional(Rank::Important) += &format!("report       {}\n", page.display());
     }
-    text + &format!("reproduce    {again}\n")
+    *screen.optional(Rank::Helpful) += &format!("reproduce    {again}\n");
+    screen
 }
 
 fn what_helps(cut: Cut) -> String {

@@ -66,6 +66,12 @@ fn positionals(paths: &[PathBuf]) -> Vec<Word> {
 
 /// Names the latest run where a run is needed and none is named, and the runs of a directory that is named.
 pub(super) fn name_runs(line: &mut Line<'_>) {
+    if line.name() == "serve" && line.positionals().count() == 1 && !line.has(&["store"]) {
+        line.replace(|_, word| match word {
+            Word::Positional(path) => Some(vec![Word::option("store", path)]),
+            _ => None,
+        });
+    }
     let is_open = line.words.iter().any(|word| matches!(word, Word::Untouched(it) if it == "--"));
     if !OF_A_RUN.contains(&line.name()) || is_open {
         return;

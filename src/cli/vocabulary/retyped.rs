@@ -10,7 +10,7 @@ use quorate_engine::support::escape::shell_word;
 use super::line::{Line, Word, option_of};
 use super::translate;
 use crate::cli::failure::without_passwords;
-use crate::cli::{Cli, Command, help};
+use crate::cli::{Cli, Command, grammar, help};
 
 /// The options on which the meaning of others depends.
 const CONTEXT: [&str; 11] = [
@@ -33,7 +33,9 @@ pub(in crate::cli) struct Retyped(Line<'static>);
 impl Retyped {
     /// The command line of this process.
     pub(in crate::cli) fn own() -> Option<Self> {
-        Line::read(&help::ALL, &std::env::args_os().collect::<Vec<_>>()).map(Self)
+        let arguments: Vec<_> = std::env::args_os().collect();
+        let line = Line::read(grammar::with(grammar::first_word(&arguments)), &arguments);
+        line.or_else(|| Line::read(&help::ALL, &arguments)).map(Self)
     }
 
     fn translated(&self, words: Vec<Word>) -> Vec<Word> {
@@ -113,6 +115,12 @@ impl Retyped {
     ) -> Self {
         settings.iter().fold(self.clone(), |line, new @ (option, value)| {
             let word = match system.setting(option) {
+                _ if option == "read" && line.0.has(&["r"]) && value.parse::<u16>().is_ok() => {
+                    Word::option("r", value)
+                }
+                _ if option == "write" && line.0.has(&["w"]) && value.parse::<u16>().is_ok() => {
+                    Word::option("w", value)
+                }
                 Some(own) if own.option() == format!("--{option}") => Word::option(option, value),
                 _ => Word::option("set", format!("{option}={value}")),
             };
@@ -125,7 +133,7 @@ impl Retyped {
     /// The same cluster and requirements for another command. Options that it does not have are left out.
     pub(in crate::cli) fn for_command(&self, name: &str) -> Option<Self> {
         let mut line = self.0.clone();
-        line.command = help::ALL.find_subcommand(name)?;
+        line.command = grammar::with(name).find_subcommand(name)?;
         let is_list = |value: &str| {
             self.0.name() == "compare" && value.split(',').skip(1).any(|it| !it.contains('='))
                 || value == "every"
@@ -187,7 +195,11 @@ impl Retyped {
     /// `None` if the options are refused.
     pub(in crate::cli) fn parsed(&self) -> Option<Command> {
         let arguments: Vec<_> = self.0.arguments().into_iter().map(Into::into).collect();
-        Some(Cli::from_arg_matches(&super::parse(&help::ALL, &arguments).ok()?).ok()?.command)
+        Some(
+            Cli::from_arg_matches(&super::parse(grammar::with(self.0.name()), &arguments).ok()?)
+                .ok()?
+                .command,
+        )
     }
 }
 
@@ -203,7 +215,8 @@ impl fmt::Display for Retyped {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let apart = |word: &Word| match word.as_option() {
             Some((name, Some(value))) if word.arguments().len() == 1 && !value.starts_with('-') => {
-                vec![format!("--{name}"), value.to_owned()]
+                let dashes = if ["n", "r", "w"].contains(&name) { "-" } else { "--" };
+                vec![format!("{dashes}{name}"), value.to_owned()]
             }
             _ => word.arguments(),
         };

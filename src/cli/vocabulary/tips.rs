@@ -2,13 +2,15 @@
 
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Arg, Command, Error};
+use clap::{Arg, Command, Error, FromArgMatches as _};
 use quorate_engine::databases::settings::System;
 use quorate_engine::support::escape::shell_word;
 use quorate_engine::support::wording::list;
+use tracing::subscriber::{NoSubscriber, with_default};
 
 use super::line::{Line, option_of};
 use super::{databases, synonyms};
+use crate::cli::{self, Cli};
 
 const FAULTS: &str = "--nemesis takes partition, crash (or kill), power-failure, wipe, pause, slow-links, clock-skew, slow-disks and \
                       full-disks; `quorate systems NAME` lists the further faults of a real database";
@@ -168,25 +170,47 @@ fn elsewhere(all: &Command, line: &Line<'_>, typed: &str) -> Option<String> {
     })
 }
 
+/// Whether a command would begin its work. That is only tried for a simulation, since a real cluster would be contacted.
+fn resolves(all: &Command, line: &Line<'_>) -> bool {
+    let of_real = [
+        "system",
+        "real",
+        "connect",
+        "compose",
+        "kubernetes",
+        "from",
+        "maelstrom",
+        "client",
+        "world",
+    ];
+    if line.has(&of_real)
+        || line.positionals().any(|name| System::named(name).is_none() || line.name() != "explain")
+    {
+        return false;
+    }
+    let matches = all.clone().try_get_matches_from(line.arguments());
+    let Ok(parsed) = matches.and_then(|matches| Cli::from_arg_matches(&matches)) else {
+        return false;
+    };
+    // The warnings of that command are not about the user's.
+    with_default(NoSubscriber::new(), || match parsed.command {
+        cli::Command::Explain(args) => args.described().is_some(),
+        cli::Command::Compare(args) => args.has_plan(),
+        cli::Command::Torture(args) => args.has_simulated_plan(),
+        cli::Command::Run(args) => args.resolve().is_ok(),
+        _ => false,
+    })
+}
+
 /// The same line with another command, if only that command accepts it.
 fn with_other_command(all: &Command, typed: &Line<'_>) -> Option<String> {
     let accepted = |name: &str| {
         let mut line = typed.for_command(all.find_subcommand(name)?);
         let words: Vec<String> = line.arguments()[1..].iter().map(shell_word).collect();
         super::translate(&mut line);
-        // Only `compare` takes lists of settings, but the parser cannot tell them from single values.
-        let has_list = ["read", "write", "min-insync", "set"]
-            .iter()
-            .any(|it| line.value(it).is_some_and(|it| it.contains(',')));
-        if has_list && name != "compare" {
-            return None;
-        }
-        all.clone()
-            .try_get_matches_from(line.arguments())
-            .ok()
-            .map(|_| format!("did you mean `quorate {}`?", words.join(" ")))
+        resolves(all, &line).then(|| format!("did you mean `quorate {}`?", words.join(" ")))
     };
-    ["explain", "compare", "torture", "run", "recommend"].into_iter().find_map(accepted)
+    ["explain", "compare", "torture", "run"].into_iter().find_map(accepted)
 }
 
 /// The options whose descriptions have all words of a guessed name, such as --certificate for --proof.

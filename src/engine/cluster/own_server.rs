@@ -1,4 +1,4 @@
-//! A server of the user, as the table `server` of a workload describes it. `docs/your-store.md` explains the fields.
+//! A server of the user, as the table `server` of a workload describes it. `docs/reference/your-store.md` explains the fields.
 
 mod quorums;
 mod settings;

@@ -17,6 +17,8 @@ const COMBINATIONS_MAX: usize = 2000;
 /// The result of a gate. Only this module makes one, so no pass can skip the unknown facts.
 #[derive(Debug, Clone)]
 pub struct Conclusion {
+    /// Whether an unknown fact might decide, if it were not for a failure.
+    pub(crate) has_open_facts: bool,
     outcome: Outcome,
     /// The assumptions that decide the outcome, and that no gate waits for.
     assumed: Vec<Unknown>,
@@ -41,7 +43,11 @@ impl Conclusion {
             (Ok(text), None) => Outcome::Passed(text),
         };
         let is_passed = matches!(outcome, Outcome::Passed(_));
-        Self { outcome, assumed: Vec::from_iter(kept_tombstones(workload).filter(|_| is_passed)) }
+        Self {
+            has_open_facts: false,
+            outcome,
+            assumed: Vec::from_iter(kept_tombstones(workload).filter(|_| is_passed)),
+        }
     }
 
     pub fn outcome(&self) -> &Outcome {
@@ -175,6 +181,7 @@ impl Deployment {
         // Following a runbook once more for each value of each default would take minutes. The notes name these defaults.
         unknowns.retain(|unknown| unknown.blocks != Blocks::Nothing || !question.has_runbook());
         unknowns.extend(unanswered(review, question, asked));
+        let has_open_facts = unknowns.iter().any(|unknown| unknown.blocks != Blocks::Nothing);
         let deciding = |all: &[Unknown]| -> Vec<Unknown> {
             all.iter().filter(|one| trial.decides(self, one, true)).cloned().collect()
         };
@@ -187,7 +194,11 @@ impl Deployment {
                 assumed.retain(|one| {
                     trial.decides(self, one, false) || trial.aggravates(self, one, misses)
                 });
-                return Some(Conclusion { outcome: Outcome::Failed(text), assumed });
+                return Some(Conclusion {
+                    has_open_facts,
+                    outcome: Outcome::Failed(text),
+                    assumed,
+                });
             }
         };
         let (blocking, stated): (Vec<_>, Vec<_>) =
@@ -203,7 +214,14 @@ impl Deployment {
         }
         let outcome =
             if open.is_empty() { Outcome::Passed(text) } else { Outcome::Inconclusive(open) };
-        Some(Conclusion { outcome, assumed: deciding(&stated) })
+        Some(Conclusion { has_open_facts, outcome, assumed: deciding(&stated) })
+    }
+
+    /// Whether an unknown fact could keep a gate from passing.
+    pub(crate) fn has_open_facts(&self) -> bool {
+        System::named(&self.system).is_none_or(|system| {
+            self.unknowns(system).iter().any(|unknown| unknown.blocks != Blocks::Nothing)
+        })
     }
 
     /// What may make any answer wrong, for a user who has asked for no gate.

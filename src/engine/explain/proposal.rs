@@ -202,7 +202,15 @@ impl Search<'_> {
                 .nearest_first()
                 .into_iter()
                 .filter(|it| condition(it).is_some_and(|it| it.implies(least)));
-            for choice in strong {
+            // Settings that stop at the first failure come last, even if no failure must be survived.
+            let (robust, fragile): (Vec<_>, Vec<_>) =
+                strong.take(EFFORT_MAX / cost.max(1)).partition(|choice| {
+                    required.failures > 0
+                        || choice
+                            .survived()
+                            .is_none_or(|survived| survived.reads.min(survived.writes) > 0)
+                });
+            for choice in robust.into_iter().chain(fragile) {
                 let Some(left) = effort.checked_sub(cost) else { break };
                 effort = left;
                 if deployment

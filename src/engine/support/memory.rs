@@ -200,7 +200,9 @@ fn free_in_cgroups(read: Read<'_>) -> Option<u64> {
         let free = Path::new(path.trim_start_matches('/')).ancestors().filter_map(|group| {
             let text = |name: &str| read(&Path::new(root).join(group).join(name));
             let number = |name: &str| text(name)?.trim().parse::<u64>().ok();
-            let (most, used) = (number(most)?, number(used)?);
+            // Version 1 has a huge number for "no limit". The kernel takes long to count the use.
+            let most = number(most).filter(|most| *most < 1 << 62)?;
+            let used = number(used)?;
             let stat = text("memory.stat").unwrap_or_default();
             let cached = |name: &str| field(&stat, &format!("{total}{name}")).unwrap_or(0);
             let used = used.saturating_sub(cached("active_file") + cached("inactive_file"));

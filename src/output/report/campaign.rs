@@ -12,9 +12,9 @@ use quorate_engine::support::time::show_duration;
 use quorate_engine::workloads::{Expectation, RunSpec};
 use serde_json::{Value as Json, json};
 
-use super::Document;
 use super::ci::suite;
 use super::text::{command_entry, counted, entry, subject, wrap};
+use super::{Document, Rank, Screen};
 
 /// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
 pub fn campaign_text(
@@ -23,21 +23,40 @@ pub fn campaign_text(
     headline: &Headline,
     missing: Option<&str>,
 ) -> String {
-    let mut out = wrap(&headline.to_string(), 0, 2);
-    out.push('\n');
+    wrap(&headline.to_string(), 0, 2)
+        + "\n"
+        + &campaign_screen(workloads, tally, headline, missing).whole()
+}
+
+/// The same without its headline.
+pub fn campaign_screen(
+    workloads: &[RunSpec],
+    tally: &Tally,
+    headline: &Headline,
+    missing: Option<&str>,
+) -> Screen {
+    let mut screen = Screen::default();
     // A shard may have no runs of some.
     let has_runs = |(index, _): &(usize, &RunSpec)| tally.trials == 0 || tally.runs_of(*index) > 0;
     let names: Vec<&str> =
         workloads.iter().enumerate().filter(has_runs).map(|(_, it)| it.name.as_str()).collect();
     let place = if workloads.iter().any(RunSpec::is_real) { "" } else { ", simulated" };
-    entry(&mut out, "runs", &format!("{} of {}{place}", grouped(tally.trials), names.join(", ")));
-    entry(&mut out, "operations", &grouped(tally.ops));
+    entry(
+        screen.part(),
+        "runs",
+        &format!("{} of {}{place}", grouped(tally.trials), names.join(", ")),
+    );
+    entry(screen.optional(Rank::Helpful), "operations", &grouped(tally.ops));
     if tally.injected() > 0 {
-        entry(&mut out, "injected", &counted(tally.injected(), "confirmed fault"));
+        entry(
+            screen.optional(Rank::Helpful),
+            "injected",
+            &counted(tally.injected(), "confirmed fault"),
+        );
     }
     if tally.branches > 0 {
         entry(
-            &mut out,
+            screen.optional(Rank::Background),
             "search",
             &format!(
                 "{} further short runs, with faults aimed at steps of the protocol",
@@ -47,36 +66,45 @@ pub fn campaign_text(
     }
     // Without a violation, the headline says it.
     if let Some(missing) = missing.filter(|_| headline.mark == Mark::Violated) {
-        entry(&mut out, "incomplete", missing);
+        entry(screen.part(), "incomplete", missing);
     }
-    for (place, alike) in tally.inconclusive.iter().enumerate() {
-        let Inconclusive { workload, why, count, seed, .. } = alike;
-        let text =
-            format!("{} of {workload}, the first with seed {seed}: {why}", counted(*count, "run"));
-        entry(&mut out, if place == 0 { "inconclusive" } else { "" }, &text);
+    let mut reasons = Vec::new();
+    for Inconclusive { workload, why, count, seed, .. } in &tally.inconclusive {
+        reasons.push(format!(
+            "{} of {workload}, the first with seed {seed}: {why}",
+            counted(*count, "run")
+        ));
     }
+    screen.caveats("inconclusive", &reasons, Rank::Helpful);
     if tally.overloaded() > 0 {
         let runs = counted(tally.overloaded(), "inconclusive run");
         entry(
-            &mut out,
+            screen.optional(Rank::Important),
             "overload",
             &format!(
-                "The machine was overloaded during {runs}, which is the likely cause. Repeat the campaign on an idle machine."
+                "The machine was overloaded during {runs}, which may be the cause. Repeat the campaign on an idle machine."
             ),
         );
     }
-    entry(&mut out, "coverage", &coverage(tally));
+    entry(screen.optional(Rank::Background), "coverage", &coverage(tally));
+    let out = screen.optional(Rank::Detail);
     for (place, miss) in tally.near_misses().enumerate() {
-        entry(&mut out, if place == 0 { "near misses" } else { "" }, miss.about());
+        entry(out, if place == 0 { "near misses" } else { "" }, miss.about());
     }
-    for group in &tally.groups {
-        out += &format!("\n{}\n", title(workloads, tally, group));
-        entry(&mut out, "first", &format!("seed {} of the campaign", group.seed));
+    for (place, group) in tally.groups.iter().enumerate() {
+        let title = wrap(&title(workloads, tally, group), 0, 2);
+        let out = screen.part();
+        *out += &format!("\n{title}");
+        entry(out, "first", &format!("seed {} of the campaign", group.seed));
         if let Some(file) = &group.file {
-            command_entry(&mut out, "reproduce", &run_command(file));
+            command_entry(out, "reproduce", &run_command(file));
+        }
+        if place > 0 {
+            *screen.shorter(if group.is_failure { Rank::Important } else { Rank::Helpful }) +=
+                &title;
         }
     }
-    out
+    screen
 }
 
 /// The command for [`Group::file`]: a path that ends in `.toml`, and perhaps `--seed` with a number.
@@ -158,24 +186,32 @@ fn reproduction(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
 }
 
 /// The system of a campaign and what its runs have tested, as entries of its text.
-pub fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> String {
-    let mut out = String::new();
+pub fn scope_screen(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> Screen {
+    let mut screen = Screen::default();
     if let Some(choice) = workload.real().filter(|_| workload.own_server().is_none()) {
         super::tested::write(
             &Tested::of(choice).with_version(version.unwrap_or_default()),
-            &mut out,
+            screen.part(),
         );
     }
     let in_runs = |name: &str, runs: &u64| format!("{name} in {}", counted(*runs, "run"));
     let guarantees: Vec<String> =
         scope.by_guarantee.iter().rev().map(|(it, runs)| in_runs(it.name(), runs)).collect();
     if guarantees.is_empty() {
-        return out;
+        return screen;
     }
     let expects_more = workload.expect == Expectation::Linearizable
         && scope.by_guarantee.keys().any(|it| *it != Condition::Linearizable);
     let expected = if expects_more { "linearizability, and the guarantee of " } else { "" };
-    entry(&mut out, "checked", &format!("{expected}{}", guarantees.join(", ")));
+    entry(screen.part(), "checked", &format!("{expected}{}", guarantees.join(", ")));
+    entry(screen.optional(Rank::Important), "audited", &counted(scope.audited, "run"));
+    if scope.cut_off > 0 {
+        entry(
+            screen.optional(Rank::Important),
+            "not counted",
+            &format!("{} that did not end in time", counted(scope.cut_off, "run")),
+        );
+    }
     let used: Vec<String> = scope
         .offered
         .iter()
@@ -192,32 +228,32 @@ pub fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> S
         .iter()
         .filter(|(_, text)| !text.is_empty())
     {
-        entry(&mut out, label, text);
+        entry(screen.part(), label, text);
     }
     if let (templates @ 1.., sequences) = scope.logged {
         entry(
-            &mut out,
+            screen.optional(Rank::Detail),
             "logged",
             &format!(
-                "{} of lines so far, in {} with each other, with roles and with faults",
-                counted(templates, "kind"),
+                "{} so far, in {} with each other, with roles and with faults",
+                counted(templates, "template"),
                 counted(sequences, "sequence")
             ),
         );
     }
     if scope.lacks_probe {
         entry(
-            &mut out,
+            screen.part(),
             "not tested",
             "the sizes of the quorums; a longer campaign begins with them, as does `quorate probe`",
         );
     }
-    out
+    screen
 }
 
 /// The episodes that a campaign has confirmed as entries of its text; empty if it can have none.
-pub fn episodes_text(all: &[EpisodeCoverage]) -> String {
-    let mut out = String::new();
+pub fn episodes_screen(all: &[EpisodeCoverage]) -> Screen {
+    let mut screen = Screen::default();
     for activities in all.chunk_by(|one, next| one.workload == next.workload) {
         let sum =
             |count: fn(&EpisodeCoverage) -> usize| activities.iter().map(count).sum::<usize>();
@@ -231,7 +267,7 @@ pub fn episodes_text(all: &[EpisodeCoverage]) -> String {
             text += &format!(", {earlier} more in earlier nights");
         }
         text += &format!(", {} remaining (--json lists them)", sum(|one| one.remaining.len()));
-        entry(&mut out, "episodes", &text);
+        entry(screen.part(), "episodes", &text);
         let (mut begun, mut untouched) = (Vec::new(), Vec::new());
         for EpisodeCoverage { activity, confirmed, confirmed_earlier, remaining, .. } in activities
         {
@@ -241,13 +277,17 @@ pub fn episodes_text(all: &[EpisodeCoverage]) -> String {
             }
         }
         if !begun.is_empty() {
-            entry(&mut out, "", &begun.join(", "));
+            entry(screen.optional(Rank::Background), "", &begun.join(", "));
         }
         if !untouched.is_empty() {
-            entry(&mut out, "", &format!("none yet of: {}", untouched.join(", ")));
+            entry(
+                screen.optional(Rank::Helpful),
+                "",
+                &format!("none yet of: {}", untouched.join(", ")),
+            );
         }
     }
-    out
+    screen
 }
 
 /// The nearest misses of a campaign as an entry of its text; empty if there were none.

@@ -2,7 +2,7 @@
 //! of them gets every caveat.
 
 use maud::{Markup, html};
-use quorate_engine::runs::judge::Headline;
+use quorate_engine::runs::judge::{Headline, Mark};
 use quorate_engine::runs::verdict::VerdictFile;
 use quorate_engine::support::escape;
 use quorate_engine::support::fit::{fit, fit_line, fit_lines};
@@ -10,6 +10,9 @@ use quorate_engine::workloads::Caveats;
 
 use super::ci::{Name, TestCase, suite};
 use super::layout::{items, wrap};
+use super::{Rank, Screen};
+
+const FAILURES: &str = "failures";
 
 #[derive(Debug, Clone, Copy)]
 pub struct Document<'d> {
@@ -41,7 +44,7 @@ impl<'d> Document<'d> {
         let mut entries = Vec::new();
         for (label, texts) in [
             ("found", found),
-            ("failures", failures),
+            (FAILURES, failures),
             ("not tested", not_tested),
             ("assumes", assumes),
         ] {
@@ -62,6 +65,22 @@ impl<'d> Document<'d> {
         let mut out = self.body.to_owned();
         self.entries().iter().for_each(|(label, texts)| items(&mut out, label, texts));
         out
+    }
+
+    /// The caveats that the body does not state. They qualify a pass, whereas a violation stands without them.
+    pub(super) fn caveats_screen(&self) -> Screen {
+        let mark = self.headline.mark;
+        let last = if mark == Mark::Violated { Rank::Background } else { Rank::Important };
+        let mut screen = Screen::default();
+        for (label, texts) in self.entries() {
+            // Operations always fail under faults. That only needs attention if it may have prevented an answer.
+            if label == FAILURES && mark != Mark::Inconclusive {
+                items(screen.optional(Rank::Detail), label, &texts);
+            } else {
+                screen.caveats(label, &texts, last);
+            }
+        }
+        screen
     }
 
     /// The details for a CI server, which limits their size. Only the body is ever cut.

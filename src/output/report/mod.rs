@@ -26,8 +26,10 @@ mod quorum;
 mod quorum_svg;
 mod recommend;
 mod repository;
+mod required;
 mod run_gaps;
 mod runs;
+mod screen;
 mod spacetime;
 mod staleness;
 mod tested;
@@ -36,14 +38,17 @@ mod text;
 pub use calibration::calibrated;
 pub use calibration::{calibrated_json, detection_power};
 pub use campaign::{campaign_json, near_misses_text};
-pub use campaign::{campaign_junit, campaign_markdown, campaign_text, episodes_text, scope_text};
+pub use campaign::{
+    campaign_junit, campaign_markdown, campaign_screen, campaign_text, episodes_screen,
+    scope_screen,
+};
 pub use ci::skipped_junit;
 pub use ci::{junit, markdown, one_line};
 pub use compare::{Answer as PageAnswer, ComparisonReport, HDR_HEADER, hdr_lines};
 pub use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
 pub(crate) use deployment::assumed;
-pub use deployment::{Explained, required, steps_text};
+pub use deployment::{Explained, steps_text};
 pub use diagram::Drawn;
 pub use document::Document;
 pub(crate) use frame::Head;
@@ -68,17 +73,20 @@ pub use quorate_engine::runs::verdict::{
 };
 pub use quorate_engine::support::fit::fit;
 pub use quorate_engine::workloads::name::configuration;
-pub use quorum::quorum_headline;
 pub use quorum::{explained, explained_json};
+pub use quorum::{explained_screen, quorum_headline};
 pub use quorum_svg::drawing;
 pub use recommend::{Background, RecommendationReport, measured_requirements, unmet_in_simulation};
 pub use repository::Linted;
+pub use required::Required;
+use required::required;
 pub use run_gaps::gaps_of_run;
 pub use runs::{ListedRun, href, runs_junit, runs_page};
+pub use screen::{Rank, Screen};
 pub use spacetime::Diagram;
 pub use spacetime::{behind, script_picture};
 pub use staleness::staleness;
-pub use text::{RunText, judged, judged_with_timing, title};
+pub use text::{RunText, judged, run_screen, title};
 pub use text::{
     counted, explanation, hierarchy, isolation, not_linearizable_either, other_violations,
 };

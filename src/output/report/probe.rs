@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use super::ci::suite;
 use super::layout::{items, wrap};
 use super::nights::{document, tone};
-use super::{Document, command_entry};
+use super::{Document, Rank, Required, Screen, command_entry};
 
 const TABLE_ABOUT: &str = "The file declares no quorums, so the rows follow from its `promise`, which is linearizable by default. If the store has no leader, put this table in its place:";
 
@@ -27,34 +27,43 @@ impl<'p> ProbeReport<'p> {
     }
 
     /// What no setting was tested for is only said once, at the end.
-    fn details(&self) -> String {
+    fn details(&self) -> Screen {
         let mut all: Vec<Caveats> = self.probes.iter().map(Probed::caveats).collect();
         let mut shared = all.first().map(|first| first.not_tested.clone()).unwrap_or_default();
         shared.retain(|line| all.iter().all(|caveats| caveats.not_tested.contains(line)));
-        let mut text = String::new();
+        let mut screen = Screen::default();
         for (probed, caveats) in self.probes.iter().zip(&mut all) {
             caveats.not_tested.retain(|line| !shared.contains(line));
             let headline = probed.headline();
             let own =
                 if self.planned > 1 { wrap(&headline.to_string(), 0, 2) } else { String::new() };
-            text += &Document::new(&headline, caveats).with_body(&body(probed, &own)).details();
+            let body = body(probed, &own);
+            let caveats =
+                Document::new(&headline, caveats).with_body(&body.whole()).caveats_screen();
+            screen.append(body);
+            screen.append(caveats);
         }
         if self.planned > 1 {
-            text += "\nFor all settings:\n";
+            *screen.part() += "\nFor all settings:\n";
         }
-        items(&mut text, "not tested", &shared);
+        screen.caveats("not tested", &shared, Rank::Important);
         for (place, probed) in self.probes.iter().enumerate() {
-            command_entry(&mut text, if place == 0 { "stored" } else { "" }, &probed.stored);
+            command_entry(screen.part(), if place == 0 { "stored" } else { "" }, &probed.stored);
         }
-        text
+        screen
     }
 
-    pub fn text(&self) -> String {
-        Document::new(&self.headline, Caveats::NONE).with_body(&self.details()).text()
+    pub fn screen(&self, required: Option<&Required>) -> Screen {
+        let mut screen = Screen::from(wrap(&self.headline.to_string(), 0, 2));
+        if let Some(required) = required {
+            *screen.part() += &format!("\n{}", required.after_test(self.headline.as_expected));
+        }
+        screen.append(self.details());
+        screen
     }
 
     pub fn markdown(&self) -> String {
-        Document::new(&self.headline, Caveats::NONE).with_body(&self.details()).markdown()
+        Document::new(&self.headline, Caveats::NONE).with_body(&self.details().whole()).markdown()
     }
 
     pub fn json(&self) -> Json {
@@ -71,7 +80,7 @@ impl<'p> ProbeReport<'p> {
             )
         };
         let probed = self.probes.iter().map(|probed| {
-            case(&probed.workload, &probed.headline(), &probed.caveats(), &body(probed, ""))
+            case(&probed.workload, &probed.headline(), &probed.caveats(), &body(probed, "").whole())
         });
         let missing = (self.probes.len() < self.planned)
             .then(|| case("all settings", &self.headline, Caveats::NONE, ""));
@@ -154,7 +163,7 @@ fn subject(probed: &Probed) -> String {
     format!("{}, on {nodes}", probed.workload)
 }
 
-fn body(probed: &Probed, headline: &str) -> String {
+fn body(probed: &Probed, headline: &str) -> Screen {
     let mut body = format!("\n{}{headline}\n", wrap(&subject(probed), 0, 2));
     let head = ["", "declared", "measured"].map(str::to_owned);
     for [label, declared, measured] in
@@ -166,9 +175,16 @@ fn body(probed: &Probed, headline: &str) -> String {
     if let Some(table) = probed.quorums_table() {
         body += &format!("{}\n{table}\n", wrap(TABLE_ABOUT, 0, 0));
     }
-    items(&mut body, "found", &probed.counterexamples());
-    items(&mut body, "allowed", &probed.allowed());
-    body
+    let mut screen = Screen::from(body);
+    // The table marks every flaw, so one proof is enough.
+    let found = probed.counterexamples();
+    items(screen.part(), "found", &found);
+    items(screen.shorter(Rank::Important), "found", &found[..found.len().min(1)]);
+    let allowed = probed.allowed();
+    items(screen.part(), "allowed", &allowed);
+    items(screen.shorter(Rank::Background), "allowed", &allowed[..allowed.len().min(1)]);
+    screen.shorter(Rank::Helpful);
+    screen
 }
 
 fn json_of(probed: &Probed) -> Json {

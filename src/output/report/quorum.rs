@@ -11,6 +11,7 @@ use quorate_engine::support::wording::percent;
 use serde_json::{Value, json};
 
 use super::text::{counted, entry, wrap};
+use super::{Rank, Screen};
 
 /// At most this many quorums of a strategy are listed.
 const LISTED_MAX: usize = 12;
@@ -34,6 +35,10 @@ pub fn quorum_headline(explanation: &Explanation<'_>) -> String {
 
 /// The analysis as plain text.
 pub fn explained(explanation: &Explanation<'_>) -> String {
+    explained_screen(explanation).whole()
+}
+
+pub fn explained_screen(explanation: &Explanation<'_>) -> Screen {
     let system = &explanation.subject.system;
     let mut out = heading(system);
     table(&mut out, explanation);
@@ -54,17 +59,18 @@ pub fn explained(explanation: &Explanation<'_>) -> String {
         let text = format!("f = {signed} with signed data, f = {plain} without signatures");
         entry(&mut out, "Byzantine", &text);
     }
-    out.push('\n');
-    best(&mut out, explanation);
-    let warnings = warnings(explanation);
-    if !warnings.is_empty() {
-        out += "\nwarnings\n";
+    let mut screen = Screen::from(out);
+    let strategy = screen.optional(Rank::Detail);
+    strategy.push('\n');
+    best(strategy, explanation);
+    for (place, warning) in warnings(explanation).iter().enumerate() {
+        let heading = if place == 0 { "\nwarnings\n" } else { "" };
+        let item = |text: &str| format!("{heading}  - {}", &wrap(text, 4, 4)[4..]);
+        *screen.part() += &item(&warning.text);
+        let first = warning.text.split_inclusive(". ").next().unwrap_or_default();
+        *screen.shorter(Rank::Helpful) += &item(first);
     }
-    for warning in warnings {
-        let text = wrap(&warning.text, 4, 4);
-        let _ = write!(out, "  - {}", &text[4..]);
-    }
-    out
+    screen
 }
 
 fn heading(system: &ReadWriteSystem) -> String {

@@ -39,18 +39,19 @@ pub struct Background {
 }
 
 /// The requirements that only a simulation can check, in words.
-pub fn measured_requirements(requirements: &Requirements) -> Vec<String> {
-    let at = percentile(requirements.quantile);
-    let latency =
-        requirements.latency.map(|latency| format!("at most {} at {at}", show_duration(latency)));
-    latency
-        .into_iter()
-        .chain(
-            requirements
-                .staleness
-                .map(|share| format!("at most {} of reads stale", percent_as_option(share))),
-        )
-        .collect()
+pub fn measured_requirements(requirements: &Requirements) -> Vec<(Requirement, String)> {
+    let mut all = Vec::new();
+    if let Some(latency) = requirements.latency {
+        let at = percentile(requirements.quantile);
+        all.push((Requirement::Latency, format!("at most {} at {at}", show_duration(latency))));
+    }
+    if let Some(share) = requirements.staleness {
+        all.push((
+            Requirement::Staleness,
+            format!("at most {} of reads stale", percent_as_option(share)),
+        ));
+    }
+    all
 }
 
 /// The requirements that settings have missed in a simulation.
@@ -156,7 +157,8 @@ impl RecommendationReport<'_> {
             &explain::Requirements::new(None, durability, failures, zones).with_model(model),
         );
         let goal = format!("fastest for {} reads", percent_as_option(reads));
-        [theory, measured_requirements(self.requirements), vec![goal]].concat().join(", ")
+        let measured = measured_requirements(self.requirements).into_iter().map(|(_, words)| words);
+        [theory, measured.collect(), vec![goal]].concat().join(", ")
     }
 
     /// The requirements to relax together, and the best settings that miss only these.

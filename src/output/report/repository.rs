@@ -9,7 +9,7 @@ use quorate_engine::support::escape;
 use quorate_engine::support::wording::{abridged, capitalised, counted};
 use serde_json::{Value, json};
 
-use super::{entry, wrap};
+use super::{Required, entry, wrap};
 
 /// So many clusters and skipped files are listed, unless all details are asked for.
 const LISTED_MAX: usize = 12;
@@ -17,8 +17,7 @@ const LISTED_MAX: usize = 12;
 #[derive(Debug, Clone, Copy)]
 pub struct Linted<'a> {
     pub report: &'a Report,
-    /// What was required, in words.
-    pub required: &'a str,
+    pub required: &'a Required,
     pub is_detailed: bool,
 }
 
@@ -57,7 +56,7 @@ fn message(finding: &Finding) -> String {
 }
 
 fn in_short(cluster: &Examined) -> String {
-    let Examined { name, path, line, system, nodes, assumed, deployed_by } = cluster;
+    let Examined { name, path, line, system, nodes, assumed, deployed_by, .. } = cluster;
     let what = if system.is_empty() {
         "not read".to_owned()
     } else {
@@ -74,6 +73,16 @@ fn in_short(cluster: &Examined) -> String {
 impl Linted<'_> {
     fn open(&self) -> impl Iterator<Item = &Finding> {
         self.report.findings.iter().filter(|it| it.state == State::Open)
+    }
+
+    fn requirements(&self) -> Vec<String> {
+        let mut lines = self.required.lines(&|kind| self.report.mark_of(kind));
+        let is_excused =
+            |finding: &Finding| finding.state != State::Open && finding.level != Level::Advice;
+        if self.report.findings.iter().any(is_excused) {
+            lines.push("These marks leave out findings that are accepted or not new.".to_owned());
+        }
+        lines
     }
 
     /// Labels with their lines, for all but the open findings.
@@ -105,7 +114,7 @@ impl Linted<'_> {
             ));
         }
         [
-            ("required", vec![self.required.to_owned()]),
+            ("required", self.requirements()),
             ("clusters", cut(clusters.iter().map(in_short).collect(), LISTED_MAX)),
             ("accepted", cut(findings.iter().filter_map(accepted).collect(), LISTED_MAX)),
             (
@@ -170,7 +179,7 @@ impl Linted<'_> {
             .iter()
             .map(|(path, why)| json!({ "path": path, "why": why.to_string() }))
             .collect();
-        json!({ "verdict": self.report.headline(), "required": self.required, "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
+        json!({ "verdict": self.report.headline(), "required": self.required.in_one_line(), "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
     }
 
     /// Commands for a workflow of GitHub, which shows each at its line of a pull request.

@@ -5,6 +5,8 @@ use std::fmt::Write;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
 use quorate_engine::databases::live::Existing;
+use quorate_engine::explain::{Requirement, Requirements};
+use quorate_engine::guarantee::RequiredModel;
 use quorate_engine::model::client::Action;
 use quorate_engine::model::promise::{Condition, Promise};
 use quorate_engine::model::protocol::Object;
@@ -27,10 +29,10 @@ use quorate_engine::workloads::{
 use quorate_engine::worlds::program::Interface;
 use quorate_engine::worlds::{Failovers, Target, Traffic, WorldKind};
 
-use super::Document;
 use super::data_centres::held;
 pub(super) use super::layout::{command_entry, entry, items, wrap};
 use super::staleness::{in_detail, stale_reads};
+use super::{Document, Rank, Required, Screen};
 
 /// What follows the consistency models that a run did not violate.
 const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
@@ -57,8 +59,15 @@ pub fn judged(
     result: &Judged,
 ) -> String {
     let caveats = &caveats_of_run(workload, &Timing::default(), result, None);
-    let shown = RunText { caveats, grounds: None, world: None, levels: "", is_detailed: true };
-    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, shown)
+    let shown = RunText {
+        caveats,
+        grounds: None,
+        world: None,
+        required: None,
+        levels: "",
+        is_detailed: true,
+    };
+    run_screen(workload, seed, (duration, traffic, &Timing::default()), result, shown).whole()
 }
 
 /// What the text of a run has besides its result.
@@ -67,6 +76,7 @@ pub struct RunText<'a> {
     pub caveats: &'a Caveats,
     pub grounds: Option<&'a Grounds>,
     pub world: Option<WorldKind>,
+    pub required: Option<&'a Requirements>,
     /// What the levels in the name of a simulated database stand for.
     pub levels: &'a str,
     /// Whether to leave nothing out. Otherwise the text is meant for one screen.
@@ -74,82 +84,142 @@ pub struct RunText<'a> {
 }
 
 /// Like [`judged`], and with the faults that were not seen to take effect, and the lost writes.
-pub fn judged_with_timing(
+pub fn run_screen(
     workload: &RunSpec,
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
-    RunText { caveats, grounds, world, levels, is_detailed }: RunText<'_>,
-) -> String {
-    let mut out = String::new();
+    RunText { caveats, grounds, world, required, levels, is_detailed }: RunText<'_>,
+) -> Screen {
+    let mut body = Screen::default();
     let place = if world == Some(WorldKind::Sim) { "; simulated" } else { "" };
-    let _ = write!(
-        out,
-        "\n{}",
-        wrap(&format!("{}; seed {seed}{place}{levels}", title(workload)), 0, 2)
-    );
+    let subject = format!("{}; seed {seed}{place}", title(workload));
+    body.part().push('\n');
+    *body.part() += &wrap(&format!("{subject}{levels}"), 0, 2);
+    *body.shorter(Rank::Helpful) += &wrap(&subject, 0, 2);
+    if let Some(required) = required {
+        *body.part() += &Required::of(required).text(&|kind| mark(kind, required, result, grounds));
+    }
     // Below a pass, a counterexample would look like a contradiction.
     let is_allowed = result.headline.mark == Mark::Holds && !result.violations.is_empty();
     if is_detailed || !is_allowed {
-        counterexamples(&mut out, result, is_detailed);
+        counterexamples(&mut body, result, is_detailed);
     }
-    out.push('\n');
+    body.part().push('\n');
+    // A violation has its proof. Any other result rests on what the run has seen.
+    let seen =
+        if result.headline.mark == Mark::Violated { Rank::Background } else { Rank::Important };
     // A valid verdict means nothing if no violation could have been observed.
     if result.verdict != Verdict::Valid || result.evidence.vacuous.is_empty() {
-        entry(&mut out, "found", &(verdict(result) + &kinds(result, is_allowed)));
+        entry(body.part(), "found", &(verdict(result) + &kinds(result, is_allowed)));
     }
+    promised(&mut body, result);
+    expected(&mut body, workload, result, grounds);
+    hints(body.part(), workload, result, grounds);
+    servers(body.optional(Rank::Helpful), workload, &timing.service.store);
+    anomalies(body.optional(seen), result, is_detailed);
+    evidence(&mut body, workload, result, (duration, traffic), is_detailed);
+    real_system(body.optional(Rank::Helpful), workload, timing);
+    let errors =
+        if result.headline.mark == Mark::Inconclusive { Rank::Important } else { Rank::Background };
+    error_counts(body.optional(errors), "failures", &timing.service.frequent_failures());
+    unknown_errors(body.optional(seen), workload, timing);
+    let caveats =
+        Document::new(&result.headline, caveats).with_body(&body.whole()).caveats_screen();
+    let mut screen = Screen::from(wrap(&result.headline.to_string(), 0, 2));
+    screen.append(body);
+    screen.append(caveats);
+    if workload.own_server().is_some() && result.symptoms.count(Symptom::UnwrittenValue) > 0 {
+        entry(screen.part(), "note", ERROR_AS_VALUE);
+    }
+    if let Some(Grounds { costs, durability, .. }) = grounds {
+        *screen.part() += &super::downtime::table(costs, durability.lost_writes);
+    }
+    screen
+}
+
+/// A run only begins if its settings meet the requirements. So they hold if the run confirms its guarantee.
+fn mark(
+    kind: Requirement,
+    required: &Requirements,
+    result: &Judged,
+    grounds: Option<&Grounds>,
+) -> Mark {
+    let is_violated = match kind {
+        Requirement::Consistency => required.condition.is_some_and(|condition| {
+            let mut rows =
+                result.hierarchy.rows.iter().filter(|row| row.verdict() == Verdict::Invalid);
+            result.judgement == Judgement::Broken
+                && required.model() == Some(RequiredModel::Condition(condition))
+                && rows.any(|row| condition.consistencies().contains(&row.consistency))
+        }),
+        Requirement::Durability => {
+            grounds.is_some_and(|grounds| grounds.durability.lost_writes > 0)
+        }
+        _ => false,
+    };
+    match result.headline.mark {
+        _ if is_violated => Mark::Violated,
+        Mark::Holds => Mark::Holds,
+        Mark::Violated | Mark::Inconclusive => Mark::Inconclusive,
+    }
+}
+
+/// The guarantee, and how to get a stronger one.
+fn promised(screen: &mut Screen, result: &Judged) {
     let promise = &result.promise;
-    entry(&mut out, "guaranteed", &guarantee(promise));
-    entry(&mut out, "", &promise.reason);
+    entry(screen.part(), "guaranteed", &guarantee(promise));
+    entry(screen.optional(Rank::Background), "", &promise.reason);
     for (place, line) in held(&result.in_data_centres).enumerate() {
-        entry(&mut out, if place == 0 { "within" } else { "" }, &line);
+        entry(screen.part(), if place == 0 { "within" } else { "" }, &line);
     }
-    let remedies = promise.remedy.split_inclusive(". ").map(|it| it.trim_end().to_owned());
-    items(&mut out, "remedy", &remedies.collect::<Vec<_>>());
+    let sentences = promise.remedy.split_inclusive(". ");
+    let remedies: Vec<String> = sentences.map(|sentence| sentence.trim_end().to_owned()).collect();
+    items(screen.part(), "remedy", &remedies);
+    items(screen.shorter(Rank::Helpful), "remedy", &remedies[..remedies.len().min(1)]);
+    screen.shorter(Rank::Important);
+}
+
+/// The expectation, the recovery and the lost writes.
+fn expected(screen: &mut Screen, workload: &RunSpec, result: &Judged, grounds: Option<&Grounds>) {
     if !matches!(workload.expect, Expectation::Linearizable) {
         let is_met = result.headline.as_expected
-            || grounds.is_some_and(|it| {
-                it.has_too_much_downtime && it.guarantee.conclusion() != Conclusion::Violation
+            || grounds.is_some_and(|grounds| {
+                grounds.has_too_much_downtime
+                    && grounds.guarantee.conclusion() != Conclusion::Violation
             });
         let met = match result.headline.mark {
             _ if is_met => "",
             Mark::Inconclusive => " (not shown)",
             _ => " (not met)",
         };
-        entry(&mut out, "expected", &format!("{}{met}", workload.expect));
+        let out = if is_met { screen.optional(Rank::Helpful) } else { screen.part() };
+        entry(out, "expected", &format!("{}{met}", workload.expect));
     }
     if let Some(recovery) = result.recovery.as_ref().filter(|_| !result.evidence.faults.is_empty())
     {
-        entry(&mut out, "recovery", &(recovered(recovery) + &recovery.caveat()));
+        let is_fine = recovery.took.is_some() && recovery.caveat().is_empty();
+        let out = if is_fine { screen.optional(Rank::Background) } else { screen.part() };
+        entry(out, "recovery", &(recovered(recovery) + &recovery.caveat()));
     }
-    if let Some(text) = grounds.and_then(|it| lost_writes(workload, result, it.durability)) {
-        entry(&mut out, "durability", &text);
-    }
-    let is_behind =
-        |it: &Grounds| it.guarantee.gaps().iter().any(|gap| matches!(gap, Gap::Behind { .. }));
-    if result.headline.met().is_none()
-        && workload.clients.recovery.is_none()
-        && grounds.is_some_and(is_behind)
+    if let Some(Grounds { durability, .. }) = grounds
+        && let Some(text) = lost_writes(workload, result, *durability)
     {
-        entry(&mut out, "behind", MAY_LAG);
+        entry(screen.part(), "durability", &text);
+        entry(screen.shorter(Rank::Helpful), "durability", &durability.loss());
     }
-    if workload.clients.recovery.is_none() && grounds.is_some_and(|it| it.are_nodes_separate) {
-        entry(&mut out, "separate", SEPARATE);
+}
+
+/// What to do about replicas that may only lag.
+fn hints(out: &mut String, workload: &RunSpec, result: &Judged, grounds: Option<&Grounds>) {
+    let Some(grounds) = grounds.filter(|_| workload.clients.recovery.is_none()) else { return };
+    let is_behind = grounds.guarantee.gaps().iter().any(|gap| matches!(gap, Gap::Behind { .. }));
+    if result.headline.met().is_none() && is_behind {
+        entry(out, "behind", MAY_LAG);
     }
-    servers(&mut out, workload, &timing.service.store);
-    anomalies(&mut out, result, is_detailed);
-    evidence(&mut out, workload, result, (duration, traffic), is_detailed);
-    real_system(&mut out, workload, timing);
-    error_counts(&mut out, "failures", &timing.service.frequent_failures());
-    unknown_errors(&mut out, workload, timing);
-    let mut out = Document::new(&result.headline, caveats).with_body(&out).text();
-    if workload.own_server().is_some() && result.symptoms.count(Symptom::UnwrittenValue) > 0 {
-        entry(&mut out, "note", ERROR_AS_VALUE);
+    if grounds.are_nodes_separate {
+        entry(out, "separate", SEPARATE);
     }
-    if let Some(Grounds { costs, durability, .. }) = grounds {
-        out += &super::downtime::table(costs, durability.lost_writes);
-    }
-    out
 }
 
 /// A guarantee with its cause, as a sentence.
@@ -304,15 +374,30 @@ fn unknown_errors(out: &mut String, workload: &RunSpec, timing: &Timing) {
     entry(out, "", &text);
 }
 
-fn counterexamples(out: &mut String, result: &Judged, is_detailed: bool) {
+/// Adds a counterexample. The timeline of a register names the operations, so it can take the place of their introduction.
+fn proof(screen: &mut Screen, whole: &Explanation, object: Object) {
+    *screen.part() += &format!("\n{}", explanation(whole));
+    let introduces = |line: &&String| line.starts_with("Let A be ") || line.starts_with("and ");
+    if object == Object::Register && !whole.timeline.is_empty() {
+        let out = screen.shorter(Rank::Background);
+        *out += &format!("\n{}", wrap(&whole.title, 0, 0));
+        out.extend(whole.timeline.lines().map(|line| format!("  {line}\n")));
+        out.extend(whole.story.iter().skip_while(introduces).map(|line| wrap(line, 2, 4)));
+    }
+}
+
+fn counterexamples(screen: &mut Screen, result: &Judged, is_detailed: bool) {
     let mut told = "";
     if let Some(breach) = &result.breach {
-        let _ = write!(out, "\n{}", explanation(breach));
+        proof(screen, breach, result.object);
         told = &breach.timeline;
     }
     if let Some(violation) = result.violations.first() {
         if violation.explanation.timeline != told {
-            let _ = write!(out, "\n{}", explanation(&violation.explanation));
+            proof(screen, &violation.explanation, result.object);
+            if result.breach.is_some() {
+                screen.shorter(Rank::Background);
+            }
         }
         let others: Vec<(String, NamedAnomaly)> = result.violations[1..]
             .iter()
@@ -324,7 +409,7 @@ fn counterexamples(out: &mut String, result: &Judged, is_detailed: bool) {
             })
             .collect();
         if is_detailed {
-            *out += &other_violations(&others);
+            *screen.part() += &other_violations(&others);
         }
     }
 }
@@ -529,7 +614,7 @@ fn verdict(result: &Judged) -> String {
 }
 
 fn evidence(
-    out: &mut String,
+    screen: &mut Screen,
     workload: &RunSpec,
     result: &Judged,
     (duration, traffic): (Nanos, Traffic),
@@ -550,6 +635,7 @@ fn evidence(
         counted(evidence.keys, noun(*object)),
         show_duration(duration),
     );
+    let out = screen.part();
     entry(out, "evidence", &first);
     if let Some(contended) =
         contended(*object, evidence).filter(|_| is_detailed || result.verdict == Verdict::Valid)
@@ -571,6 +657,19 @@ fn evidence(
         let FinalReads { keys, read, .. } = *reads;
         let all = counted(keys, noun(*object));
         entry(out, "", &format!("{read} of {all} were read after the last fault"));
+    }
+    let mut brief = format!("{ok} of {} succeeded", counted(ops, "operation"));
+    for (kind, fault) in &evidence.faults {
+        brief += &format!("; {kind}: {}", counted(fault.times, "fault"));
+    }
+    let is_proved = result.headline.mark == Mark::Violated;
+    entry(
+        screen.shorter(if is_proved { Rank::Background } else { Rank::Helpful }),
+        "evidence",
+        &brief,
+    );
+    if is_proved {
+        screen.shorter(Rank::Important);
     }
 }
 

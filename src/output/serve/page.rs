@@ -73,7 +73,13 @@ pub(super) fn badge(state: &RunState) -> Markup {
         RunState::Aborted => ("open", '?'),
         RunState::Unreadable(_) => ("bad", '!'),
     };
-    html! { span class={ "badge " (mood) } { span aria-hidden="true" { (sign) } " " (state.name()) } }
+    // The verdict is about linearizability, and a run may be held to less or to more.
+    let name = match (sign, state.name()) {
+        ('✓', "invalid" | "unknown") => "passed",
+        ('✗', "valid" | "unknown") => "failed",
+        (_, name) => name,
+    };
+    html! { span class={ "badge " (mood) } { span aria-hidden="true" { (sign) } " " (name) } }
 }
 
 /// What the colours of the badges mean.

@@ -33,7 +33,7 @@ fn grouped<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, 
 #[test]
 fn the_overview_is_current() {
     let mut page = Page::new("Reference");
-    page.text("These pages are generated from the program. To learn Quorate, begin with the [guide](../README.md).");
+    page.text("The pages below are generated from the program. The [manual](../README.md) lists the others, and the guide.");
     page.table(
         ["Page", "Generated from"],
         [

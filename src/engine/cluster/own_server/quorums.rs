@@ -1,4 +1,4 @@
-//! What the user says about the quorums of a server. `docs/your-store.md` explains the fields.
+//! What the user says about the quorums of a server. `docs/reference/your-store.md` explains the fields.
 
 use super::BySetting;
 

@@ -90,7 +90,7 @@ pub mod program {
     pub use crate::worlds::program::{Interface, Program};
 
     /// A small HTTP interface: `GET /KEY`, `PUT /KEY`, and a conditional `PUT` for compare-and-set. Values are decimal
-    /// integers. `docs/your-store.md` describes it for implementers.
+    /// integers. `docs/reference/your-store.md` describes it for implementers.
     pub mod http {
         pub use crate::worlds::program::http::{
             HttpClient, NO_DECIMAL_INTEGER, PRECONDITION_FAILED, STATUSES, Status, answers,

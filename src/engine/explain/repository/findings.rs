@@ -12,6 +12,9 @@ use crate::databases::settings::System;
 use crate::explain::{Asked, Group, Options, Outcome, Requirement, Review, Severity, Unmet};
 use crate::model::topology::{Origin, Role, some_of};
 
+const NO_FIX: &str =
+    "no small change prevents it; --cluster shows the remedies, and --may-lose-writes accepts it";
+
 /// A cluster with its findings, each about one dataset at most.
 #[derive(Debug)]
 pub(super) struct Judged {
@@ -84,6 +87,12 @@ pub(super) fn named(dataset: &Dataset) -> Vec<String> {
     Vec::from_iter(Some(dataset.name.clone()).filter(|name| !name.is_empty()))
 }
 
+impl Finding {
+    pub(crate) fn is_about(&self, requirement: Requirement) -> bool {
+        self.rule == rule(requirement)
+    }
+}
+
 fn rule(requirement: Requirement) -> &'static str {
     match requirement {
         Requirement::Failures => "failures",
@@ -103,6 +112,7 @@ impl Lint<'_> {
             line,
             system: String::new(),
             nodes: 0,
+            has_open_facts: true,
             assumed: Vec::new(),
             deployed_by: cluster.deployed_by().map(str::to_owned),
         };
@@ -140,6 +150,7 @@ impl Lint<'_> {
                             Some(key::of_invalid(&deployment, &deployment.datasets));
                     }
                 }
+                judged.examined.has_open_facts = deployment.has_open_facts();
                 judged.deployment = Some(deployment);
             }
         }
@@ -332,6 +343,26 @@ impl Lint<'_> {
         }
     }
 
+    /// For each requirement that a single cluster misses, the line of a file and the change that it needs.
+    pub fn fixes(self, deployment: &Deployment, review: &Review) -> Vec<(Origin, String)> {
+        let mut judged =
+            Judged { examined: Examined::default(), findings: Vec::new(), deployment: None };
+        for group in &review.groups {
+            for unmet in deployment.unmet_by_rule(group, self.requirements) {
+                self.add_unmet(&mut judged, deployment, group, &unmet);
+            }
+        }
+        let mut fixes = Vec::new();
+        for Finding { path, line, fix, .. } in judged.findings {
+            let is_known = !path.is_empty() && !fix.is_empty() && fix != NO_FIX;
+            let fix = (Origin::File { path, line }, fix);
+            if is_known && !fixes.contains(&fix) {
+                fixes.push(fix);
+            }
+        }
+        fixes
+    }
+
     fn add_unmet(self, judged: &mut Judged, deployment: &Deployment, group: &Group, unmet: &Unmet) {
         let datasets = deployment.datasets_of(group);
         let misnamed = datasets.first().and_then(|dataset| misnamed_centre(deployment, dataset));
@@ -371,9 +402,7 @@ impl Lint<'_> {
             }
             (Some(own), ..) => (*own).to_owned(),
             (_, Some(fix), _) => fix.to_string(),
-            (.., Requirement::Durability) => {
-                "no small change prevents it; --cluster shows the remedies, and --may-lose-writes accepts it".to_owned()
-            }
+            (.., Requirement::Durability) => NO_FIX.to_owned(),
             _ => String::new(),
         };
         let remedy = misnamed.unwrap_or(remedy);

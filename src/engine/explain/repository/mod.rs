@@ -78,8 +78,10 @@ impl Finding {
 }
 
 /// A cluster that was found.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, Default)]
 pub struct Examined {
+    #[serde(skip)]
+    pub(crate) has_open_facts: bool,
     pub name: String,
     pub path: String,
     pub line: usize,

@@ -1,4 +1,4 @@
-//! What a run lacks for a pass. `docs/results.md` states the thresholds.
+//! What a run lacks for a pass. `docs/reference/results.md` states the thresholds.
 
 use quorate_checker::{Gap, Verdict};
 

@@ -1,8 +1,11 @@
 //! The headlines that follow from theory alone: that of a gate, and that of a test which need not begin.
 
-use super::Headline;
+use super::{Headline, Mark};
 use crate::cluster::{Deployment, Unknown};
-use crate::explain::{Asked, Conclusion, Outcome, Question, Requirements, Severity, Unmet};
+use crate::explain::{
+    Answers, Asked, Conclusion, Outcome, Question, Requirement, Requirements, Review, Severity,
+    Unmet,
+};
 use crate::support::wording::counted;
 use crate::workloads::RunSpec;
 
@@ -38,11 +41,56 @@ pub fn headline(conclusion: &Conclusion) -> Headline {
     }
 }
 
+/// The result of a gate for each requirement.
+#[derive(Debug, Clone, Default)]
+pub struct Marks {
+    missed: Vec<Requirement>,
+    has_passed: bool,
+    /// Whether nothing else is in doubt. A gate that has failed does not try the other values of unknown facts.
+    is_rest_known: bool,
+}
+
+impl Marks {
+    pub fn of(conclusion: &Conclusion, review: &Review, answers: &Answers) -> Self {
+        let whole = headline(conclusion).mark;
+        if whole != Mark::Violated {
+            return Self { has_passed: whole == Mark::Holds, ..Self::default() };
+        }
+        Self {
+            missed: answers
+                .unmet
+                .iter()
+                .flatten()
+                .flatten()
+                .map(|unmet| unmet.requirement)
+                .collect(),
+            has_passed: false,
+            is_rest_known: answers.change.is_none()
+                && review.problems().next().is_none()
+                && review.now().is_whole()
+                && !conclusion.has_open_facts,
+        }
+    }
+
+    pub fn get(&self, kind: Requirement) -> Mark {
+        // Not every cluster can be simulated.
+        let is_measured = matches!(kind, Requirement::Latency | Requirement::Staleness);
+        if self.missed.contains(&kind) {
+            Mark::Violated
+        } else if self.has_passed || self.is_rest_known && !is_measured {
+            Mark::Holds
+        } else {
+            Mark::Inconclusive
+        }
+    }
+}
+
 /// Why a test cannot pass, whatever it would find.
 #[derive(Debug, Clone)]
 pub struct Obstacle {
     pub headline: Headline,
     pub unmet: Vec<Unmet>,
+    pub marks: Marks,
 }
 
 impl Obstacle {
@@ -64,9 +112,16 @@ impl Obstacle {
         let review = &deployment.survey(question)?;
         let asked = &Asked { requirements, ..Asked::default() };
         let answers = deployment.answers(review, question, asked)?;
-        let of_gate = deployment.conclude(review, &answers, question, asked).as_ref().map(headline);
-        if let Some(headline) = of_gate.filter(|headline| !headline.as_expected) {
-            return Ok(Some(Self { headline, unmet: answers.unmet.unwrap_or_default().concat() }));
+        if let Some(conclusion) = deployment.conclude(review, &answers, question, asked)
+            && !matches!(conclusion.outcome(), Outcome::Passed(_))
+        {
+            let headline = headline(&conclusion);
+            let marks = Marks::of(&conclusion, review, &answers);
+            return Ok(Some(Self {
+                headline,
+                unmet: answers.unmet.unwrap_or_default().concat(),
+                marks,
+            }));
         }
         // A vendor may document less than its settings allow, and only that would be tested.
         let mut tested = workload.guaranteed();
@@ -84,6 +139,7 @@ impl Obstacle {
                 workload.promise().condition.name()
             )),
             unmet: Vec::new(),
+            marks: Marks::default(),
         }))
     }
 
@@ -101,6 +157,7 @@ impl Obstacle {
                 stopped.text
             )),
             unmet: Vec::new(),
+            marks: Marks::default(),
         }))
     }
 }

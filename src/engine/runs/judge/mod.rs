@@ -248,6 +248,10 @@ fn judge_in(
     } = keys.add_up(examined, budget);
     symptoms.zombie_keys = zombie_keys;
     violations.stable_sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
+    // Lost or invented data matters more to a reader than the anomaly that the workload was written to show.
+    if depth == Depth::Report {
+        violations.stable_sort_by_key(|violation| violation.anomaly > Anomaly::LostElement);
+    }
     beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let hierarchy = hierarchy.of(object);

@@ -1,8 +1,8 @@
 //! The headline for the findings in a repository.
 
-use super::Headline;
+use super::{Headline, Mark};
 use crate::databases::manifests::Skip;
-use crate::explain::{Finding, Gate, Level, Report, State};
+use crate::explain::{Finding, Gate, Level, Report, Requirement, State};
 use crate::support::wording::counted;
 
 impl Report {
@@ -47,5 +47,35 @@ impl Report {
         };
         let text = if self.has_base { "No new weakness in" } else { "All requirements are met by" };
         Headline::holds(format!("{text} {clusters}{accepted}{assuming}"))
+    }
+}
+
+impl Report {
+    /// The result for one requirement, by the open findings.
+    pub fn mark_of(&self, requirement: Requirement) -> Mark {
+        use Requirement::{Consistency, DataCentre, Durability, Failures, Rack};
+        let mut mark = self.headline().mark;
+        if mark != Mark::Violated {
+            return mark;
+        }
+        // A cluster that has failed is not tried with the other values of its unknown facts.
+        let has_open_facts = self.clusters.iter().any(|cluster| cluster.has_open_facts);
+        mark = if has_open_facts { Mark::Inconclusive } else { Mark::Holds };
+        for finding in self
+            .findings
+            .iter()
+            .filter(|finding| finding.state == State::Open && finding.level != Level::Advice)
+        {
+            let is_error = finding.level == Level::Error;
+            if is_error && finding.is_about(requirement) {
+                return Mark::Violated;
+            }
+            // Any other finding, such as pods on one machine, may bear on every requirement.
+            let kinds = [Failures, Rack, DataCentre, Durability, Consistency];
+            if !(is_error && kinds.into_iter().any(|kind| finding.is_about(kind))) {
+                mark = Mark::Inconclusive;
+            }
+        }
+        mark
     }
 }

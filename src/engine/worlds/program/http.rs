@@ -1,5 +1,5 @@
 //! A small HTTP interface: `GET /KEY`, `PUT /KEY`, and a conditional `PUT` for compare-and-set. Values are decimal
-//! integers. `docs/your-store.md` describes it for implementers.
+//! integers. `docs/reference/your-store.md` describes it for implementers.
 
 use std::net::SocketAddr;
 

@@ -5,16 +5,16 @@ use quorate_engine::explain::{Group, Guarantee, Within, operations};
 use quorate_engine::model::topology::{Clients, Domain, Service, Tolerance, some_of};
 
 use super::{Block, Explained};
-use crate::report::counted;
 use crate::report::quorum::availability;
 use crate::report::text::guarantee;
+use crate::report::{Rank, counted};
 
 /// More zones than this are only listed with all details.
 const ZONES_LISTED: usize = 5;
 
 pub(super) fn assumes(assumptions: &[Assumption]) -> Block {
     let all: Vec<String> = assumptions.iter().map(ToString::to_string).collect();
-    Block::List("assumes", all)
+    Block::Caveats("assumes", all)
 }
 
 /// A group in one entry.
@@ -86,7 +86,8 @@ impl Explained<'_> {
             .changes
             .iter()
             .map(|remedy| format!("{remedy}."))
-            .chain(remedies.limit.clone())
+            // Beside a fix, it would read as if there were none.
+            .chain(remedies.limit.clone().filter(|_| self.fixes.is_empty()))
             .collect();
         if remedies.is_empty() && !promise.remedy.is_empty() {
             remedies.push(promise.remedy.clone());
@@ -108,7 +109,8 @@ impl Explained<'_> {
         let mut blocks = vec![
             Block::Heading(format!("{datasets}{title}{on}{levels}")),
             Block::entry("warning", group.weaknesses.iter().map(|weakness| weakness.text.clone())),
-            Block::entry("guaranteed", [guaranteed].into_iter().chain(reason)),
+            Block::entry("guaranteed", [guaranteed.clone()].into_iter().chain(reason))
+                .or_shorter(Rank::Background, Block::entry("guaranteed", [guaranteed])),
             Block::entry("within", within(&group.answer.guarantee.within)),
             Block::entry("failover", keeps.map(|_| "acknowledged writes survive".to_owned())),
             assumes(assumptions),
@@ -116,7 +118,8 @@ impl Explained<'_> {
                 "upkeep",
                 if self.is_detailed { group.answer.guarantee.upkeep.clone() } else { Vec::new() },
             ),
-            Block::List("remedy", remedies),
+            Block::List("remedy", remedies.clone())
+                .or_shorter(Rank::Helpful, Block::entry("remedy", remedies.into_iter().take(1))),
             Block::entry("caveats", caveats),
             Block::entry("source", sources.filter(|_| self.is_detailed)),
             Block::Table(self.survival(tolerance)),
@@ -223,8 +226,13 @@ impl Explained<'_> {
                     .map(str::to_owned)
                     .to_vec();
             let rows: Vec<Vec<String>> = [header].into_iter().chain(rows).collect();
-            (rows.len() > 2 && (self.is_detailed || rows.len() <= ZONES_LISTED + 1))
-                .then_some(Block::Table(rows))
+            (rows.len() > 2 && (self.is_detailed || rows.len() <= ZONES_LISTED + 1)).then(|| {
+                Block::Table(rows).optional(if domain == Domain::Region {
+                    Rank::Important
+                } else {
+                    Rank::Helpful
+                })
+            })
         };
         let tables = [Domain::Region, Domain::Rack]
             .into_iter()

@@ -11,15 +11,15 @@ mod steps;
 use blocks::Block;
 use quorate_engine::cluster::{Deployment, Unknown};
 use quorate_engine::databases::settings::Assumption;
-use quorate_engine::explain::{Answers, Conclusion, Outcome, Requirements, Review, operations};
+use quorate_engine::explain::{Answers, Conclusion, Outcome, Review, operations};
 use quorate_engine::model::promise::Condition;
-use quorate_engine::model::topology::{Domain, some_of};
+use quorate_engine::model::topology::some_of;
 use quorate_engine::runs::judge::Headline;
 use quorate_engine::runs::judge::gate::{self, assuming};
 use quorate_engine::support::wording::capitalised;
 pub use steps::steps_text;
 
-use super::counted;
+use super::{Required, Screen, counted};
 
 /// So many groups of datasets are described in full, unless all details are asked for.
 const GROUPS_IN_FULL: usize = 1;
@@ -29,37 +29,16 @@ const GROUPS_IN_FULL: usize = 1;
 pub struct Explained<'a> {
     pub deployment: &'a Deployment,
     pub review: &'a Review,
-    /// What was required, in words; `None` if nothing was.
-    pub required: Option<String>,
+    /// `None` if nothing was required.
+    pub required: Option<Required>,
+    /// The changes of files that would meet the requirements, each with its place.
+    pub fixes: Vec<String>,
     pub answers: Answers,
     /// `None` if nothing was asked that may be answered with no.
     pub conclusion: Option<Conclusion>,
     pub has_runbook: bool,
     /// Whether to leave nothing out.
     pub is_detailed: bool,
-}
-
-/// Requirements in words.
-pub fn required(requirements: &Requirements) -> Vec<String> {
-    let mut parts: Vec<String> = requirements.model().iter().map(ToString::to_string).collect();
-    if requirements.durability {
-        parts.push("acknowledged writes survive failovers and the loss of a disk".to_owned());
-    }
-    if requirements.failures > 0 {
-        parts.push(format!(
-            "operations survive {}",
-            counted(requirements.failures.into(), "failure")
-        ));
-    }
-    let zone =
-        |domain: &Domain| if *domain == Domain::Region { "data centre" } else { domain.name() };
-    parts.extend(
-        requirements
-            .zones
-            .iter()
-            .map(|domain| format!("the loss of a {} is survived", zone(domain))),
-    );
-    parts
 }
 
 /// Assumptions as an entry of a text; empty if there are none.
@@ -166,8 +145,17 @@ impl Explained<'_> {
         vec![Block::entry("down", down), Block::entry("may stop", [may])]
     }
 
+    /// A line with a mark for each requirement.
+    pub(super) fn requirements(&self) -> Vec<String> {
+        let (Some(required), Some(conclusion)) = (&self.required, &self.conclusion) else {
+            return Vec::new();
+        };
+        let marks = gate::Marks::of(conclusion, self.review, &self.answers);
+        required.lines(&|kind| marks.get(kind))
+    }
+
     fn blocks(&self) -> Vec<Block> {
-        let mut blocks = vec![Block::entry("required", self.required.clone())];
+        let mut blocks = vec![Block::entry("required", self.requirements())];
         let mut misses = self.answers.misses(self.review);
         if misses.len() > 1 {
             let more = misses
@@ -178,6 +166,7 @@ impl Explained<'_> {
                 misses.into_iter().chain((more > 0).then(|| format!("and {more} more"))),
             ));
         }
+        blocks.push(Block::List("fix", self.fixes.clone()));
         blocks.push(Block::entry(
             "invalid",
             self.review.problems().filter(|_| self.required.is_none()),
@@ -208,8 +197,22 @@ impl Explained<'_> {
     }
 
     pub fn text(&self) -> String {
-        super::wrap(&quorate_engine::support::escape::line(&self.headline()), 0, 2)
-            + &blocks::text(&[vec![Block::Break], self.blocks()].concat())
+        self.screen().whole()
+    }
+
+    pub fn screen(&self) -> Screen {
+        let mut screen = Screen::from(super::wrap(
+            &quorate_engine::support::escape::line(&self.headline()),
+            0,
+            2,
+        ));
+        screen.append(blocks::screen(&[vec![Block::Break], self.blocks()].concat()));
+        screen
+    }
+
+    /// The same for a page.
+    pub(super) fn markup(&self) -> maud::Markup {
+        blocks::markup(&self.blocks())
     }
 
     /// A page for a design review.

@@ -12,8 +12,6 @@ const GAP: f64 = 12.0;
 const HEAD: f64 = 38.0;
 const NODE_HEIGHT: f64 = 48.0;
 const NAME_MAX: usize = 28;
-/// A row that would be wider is broken.
-const ROW_MAX: f64 = 1080.0;
 
 /// A part of a picture, with its origin at its top left.
 pub(super) struct Part {
@@ -94,11 +92,12 @@ fn roles(node: &Node) -> String {
         .join(" + ")
 }
 
-/// All nodes. `letters` has the marks of each.
+/// All nodes. `letters` has the marks of each. A row that would be wider than `row_max` is broken.
 pub(super) fn cluster(
     topology: &Topology,
     replicas: &[usize],
     letters: &dyn Fn(usize) -> Vec<&'static str>,
+    row_max: f64,
 ) -> Part {
     let longest = topology
         .nodes
@@ -131,16 +130,16 @@ pub(super) fn cluster(
                 "rack",
                 name,
                 nodes,
-                flow(nodes.iter().map(node).collect(), ROW_MAX.min(columns * (size.0 + GAP))),
+                flow(nodes.iter().map(node).collect(), row_max.min(columns * (size.0 + GAP))),
             )
         };
-        framed("region", name, &nodes, flow(racks.iter().map(rack).collect(), ROW_MAX))
+        framed("region", name, &nodes, flow(racks.iter().map(rack).collect(), row_max))
     };
     flow(
         grouped(topology, &topology.such(|_| true), |node| &node.region)
             .into_iter()
             .map(region)
             .collect(),
-        ROW_MAX,
+        row_max,
     )
 }

@@ -23,6 +23,9 @@ const MARGIN: f64 = 20.0;
 const LINE: f64 = 21.0;
 const WIDTH_MIN: f64 = 760.0;
 const PHONE: f64 = 340.0;
+/// The widest row of boxes, and the same on a phone.
+const ROW: f64 = 1080.0;
+const ROW_OF_PHONE: f64 = 280.0;
 
 /// The least that has some effect on the worst dataset.
 struct Loss {
@@ -71,13 +74,17 @@ impl Drawn<'_> {
     }
 
     /// A page has the headline above the picture, where it can wrap on a narrow screen.
-    fn picture(&self, has_headline: bool) -> Picture {
+    fn picture(&self, has_headline: bool, row_max: f64) -> Picture {
         let (losses, worst) = (self.losses(), self.worst());
         let letters = |node: usize| {
             losses.iter().filter(|it| it.nodes.contains(&node)).map(|it| it.letter).collect()
         };
-        let cluster =
-            boxes::cluster(&self.explained.deployment.topology, &self.diagram.replicas, &letters);
+        let cluster = boxes::cluster(
+            &self.explained.deployment.topology,
+            &self.diagram.replicas,
+            &letters,
+            row_max,
+        );
         let width =
             (cluster.size.0 + 2.0 * MARGIN).max(if has_headline { WIDTH_MIN } else { PHONE });
         let (mut parts, mut y) = (Vec::<Markup>::new(), MARGIN);
@@ -118,7 +125,7 @@ impl Drawn<'_> {
     }
 
     pub fn svg(&self) -> String {
-        self.picture(true).file(&format!("{THEME}{STYLE}"))
+        self.picture(true, ROW).file(&format!("{THEME}{STYLE}"))
     }
 
     /// What the script of the page computes with.
@@ -158,7 +165,11 @@ impl Drawn<'_> {
         let buttons = ["Stop reads", "Stop writes", "Lose data"].into_iter().zip(self.losses());
         let body = html! {
             main data-cluster=[data.as_ref()] {
-                header class=[self.explained.verdict().as_ref().map(tone)] { h1 { (in_users_words(&self.explained.headline())) } }
+                header class=[self.explained.verdict().as_ref().map(tone)] {
+                    h1 { (in_users_words(&self.explained.headline())) }
+                    @for line in self.explained.requirements() { p { (in_users_words(&line)) } }
+                    @for fix in &self.explained.fixes { p { strong { "Fix: " } code { (escape::line(fix)) } } }
+                }
                 section {
                     h2 { "What if nodes fail?" }
                     @if data.is_some() {
@@ -172,9 +183,10 @@ impl Drawn<'_> {
                         p { "The replicas can be placed in too many ways for this page to take nodes down. Use " code { "--down" } "." }
                     }
                     p.note { "The badges mark the fewest nodes whose loss stops reads (R), stops writes (W), or can lose data (D)." }
-                    figure { (self.picture(false).element()) }
+                    figure.wide { (self.picture(false, ROW).element()) }
+                    figure.narrow { (self.picture(false, ROW_OF_PHONE).element()) }
                 }
-                section { h2 { "In full" } pre { (Explained { is_detailed: false, ..self.explained.clone() }.text()) } }
+                section { h2 { "In full" } (Explained { is_detailed: false, ..self.explained.clone() }.markup()) }
             }
             (frame::script(SCRIPT))
         };

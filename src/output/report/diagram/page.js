@@ -84,7 +84,7 @@ function start(main) {
     document.getElementById("state")?.replaceChildren(...lines);
   }
 
-  main.querySelector("svg")?.setAttribute("role", "group");
+  for (const picture of main.querySelectorAll("svg")) picture.setAttribute("role", "group");
   for (const part of parts) {
     const toggle = () => {
       const nodes = numbers(part.dataset.nodes);

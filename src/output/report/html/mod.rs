@@ -47,6 +47,7 @@ const SCRIPT: &str = concat!(
     include_str!("script/elements.js"),
     include_str!("script/verdict.js"),
     include_str!("script/counterexample.js"),
+    include_str!("script/quorums.js"),
     include_str!("script/spacetime.js"),
     include_str!("script/context.js"),
     include_str!("script/lanes.js"),

@@ -21,9 +21,9 @@ use quorate_engine::support::wording;
 use quorate_engine::workloads::Caveats;
 pub use regressions::{regressions_junit, regressions_markdown, regressions_text};
 
-use super::Document;
 use super::ci::{TestCase, block, suite};
 use super::text::{counted, entry, wrap};
+use super::{Document, Rank, Screen};
 
 /// The text and the Markdown name at most this many findings that were not seen, the latest ones.
 const NOT_SEEN_MAX: usize = 10;
@@ -141,11 +141,27 @@ impl NightReport<'_> {
     }
 
     /// What was tested, found and assumed, as entries of a text.
-    pub fn caveats(&self) -> String {
-        self.of_each_workload(|document| document.details())
+    pub fn caveats(&self) -> Screen {
+        let mut screen = Screen::default();
+        for workload in self.night.workloads.iter().filter(|workload| workload.runs > 0) {
+            if self.night.workloads.len() > 1 {
+                entry(screen.part(), "workload", &fit(&workload.name));
+            }
+            let has_failed = workload.headline.exit_code() == 1;
+            for (label, text) in tested(workload) {
+                entry(screen.part(), label, &text);
+                if label == "faults" {
+                    let kinds: Vec<String> = workload.faults.keys().map(|kind| fit(kind)).collect();
+                    entry(screen.shorter(Rank::Background), label, &kinds.join(", "));
+                }
+                screen.shorter(if has_failed { Rank::Helpful } else { Rank::Important });
+            }
+            screen.append(self.document(workload).caveats_screen());
+        }
+        screen
     }
 
-    fn of_each_workload(&self, write: fn(Document<'_>) -> String) -> String {
+    fn caveats_markdown(&self) -> String {
         let mut out = String::new();
         for workload in self.night.workloads.iter().filter(|workload| workload.runs > 0) {
             let mut body = String::new();
@@ -153,7 +169,7 @@ impl NightReport<'_> {
                 entry(&mut body, "workload", &fit(&workload.name));
             }
             tested(workload).for_each(|(label, text)| entry(&mut body, label, &text));
-            out += &write(self.document(workload).with_body(&body));
+            out += &self.document(workload).with_body(&body).markdown_details();
         }
         out
     }
@@ -216,36 +232,33 @@ impl NightReport<'_> {
     }
 
     /// The findings as text, the most urgent first.
-    pub fn text(&self, is_interrupted: bool) -> String {
-        let mut out = String::new();
+    pub fn findings(&self, is_interrupted: bool) -> Screen {
+        let mut screen = Screen::default();
         if let Some(regressions) = self.regressions() {
-            entry(&mut out, "regressions", &regressions);
+            entry(screen.part(), "regressions", &regressions);
         }
         let (listed, more) = self.listed();
-        for finding in listed {
+        for (place, finding) in listed.into_iter().enumerate() {
             let Finding { id, status, .. } = finding;
             let name = if status.fails() {
                 status.name().to_uppercase()
             } else {
                 status.name().to_owned()
             };
-            out += &format!("\n{name}: {id}\n");
-            entry(&mut out, if status.is_seen() { "seen" } else { "tonight" }, &sighting(finding));
+            let out = screen.part();
+            *out += &format!("\n{name}: {id}\n");
+            entry(out, if status.is_seen() { "seen" } else { "tonight" }, &sighting(finding));
             if finding.is_provisional && !is_interrupted {
-                entry(&mut out, "note", UNSHRUNK);
+                entry(out, "note", UNSHRUNK);
             }
             if let (Some(first), Some(last)) = (&finding.first_seen, &finding.last_seen) {
-                entry(
-                    &mut out,
-                    "before",
-                    &format!("first seen {}, last {}", day(first), day(last)),
-                );
+                entry(out, "before", &format!("first seen {}, last {}", day(first), day(last)));
             }
             if let Some(acceptance) = acceptance(finding) {
-                entry(&mut out, "accepted", &acceptance);
+                entry(out, "accepted", &acceptance);
             }
             if let Some(test) = self.night.regressions.iter().find(|test| test.id == *id) {
-                entry(&mut out, "regression", &fit(&test.headline.to_string()));
+                entry(out, "regression", &fit(&test.headline.to_string()));
             }
             if status.fails() {
                 let mut lines = self.counterexample(finding).lines();
@@ -255,33 +268,42 @@ impl NightReport<'_> {
                         .last()
                         .filter(|_| title.ends_with(':'))
                         .map(|line| format!(" {}", line.trim()));
-                    entry(
-                        &mut out,
-                        "example",
-                        &fit(&(title.to_owned() + &last.unwrap_or_default())),
-                    );
+                    entry(out, "example", &fit(&(title.to_owned() + &last.unwrap_or_default())));
                 }
                 out.extend(
                     self.command(finding).map(|command| format!("reproduce    {command}\n")),
                 );
             }
+            if place > 0 || !status.fails() {
+                let rank = if status.fails() { Rank::Important } else { Rank::Helpful };
+                *screen.shorter(rank) += &format!("{name}: {id}\n");
+            }
         }
         if more > 0 {
-            out += &format!("\nnot seen: {} from before\n", counted(more as u64, "more finding"));
+            *screen.part() +=
+                &format!("\nnot seen: {} from before\n", counted(more as u64, "more finding"));
         }
         let mut unlisted: Vec<String> =
             self.night.seen().filter(|finding| finding.reason.is_none()).map(known_entry).collect();
         let what = if unlisted.is_empty() { "change" } else { "finding" };
         unlisted.extend(changes::known_entries(self.night).into_iter().filter(|_| !is_interrupted));
         if !unlisted.is_empty() && is_interrupted {
-            out += &format!("\n{}", wrap(PROVISIONAL, 0, 0));
+            *screen.part() += &format!("\n{}", wrap(PROVISIONAL, 0, 0));
         } else if !unlisted.is_empty() {
-            out += &format!(
+            *screen.part() += &format!(
                 "\nTo accept a {what}, give it a reason in the file of --known:\n\n{}\n",
                 unlisted.join("\n\n")
             );
+            // The identifier of a change stands nowhere else.
+            if changes::known_entries(self.night).is_empty() {
+                entry(
+                    screen.shorter(Rank::Important),
+                    "to accept",
+                    "add [[known]] with its id and a reason to the file of --known",
+                );
+            }
         }
-        out
+        screen
     }
 
     /// The night as Markdown.
@@ -328,11 +350,7 @@ impl NightReport<'_> {
 
     /// The caveats and the counterexamples, as Markdown.
     pub fn details(&self) -> String {
-        format!(
-            "\n{}{}",
-            self.of_each_workload(|document| document.markdown_details()),
-            self.counterexamples()
-        )
+        format!("\n{}{}", self.caveats_markdown(), self.counterexamples())
     }
 
     /// The counterexamples of the findings that fail the night, as Markdown.

@@ -43,15 +43,19 @@ function guiltyOf(ops, cited, story) {
   return cited.indexOf(reads.find(isNamed) ?? reads[0]);
 }
 
-/** Marks an operation in both pictures. On a narrow screen, it scrolls the bars to it. */
+/** Marks an operation in both pictures. A picture that is wider than the screen scrolls to it. */
 function markGuilty(figure, place) {
   for (const part of figure.querySelectorAll(`:is(.bar, .operation)[data-op="${place}"]`)) part.classList.add("guilty");
   const bar = figure.querySelector(".bar.guilty");
   if (!bar) return figure;
   figure.querySelector(".legend").append(legendItem("guilty", `${letter(place)} shows the violation`));
   requestAnimationFrame(() => {
-    const picture = bar.closest(".picture");
-    picture.scrollLeft += Math.max(0, bar.getBoundingClientRect().right - picture.getBoundingClientRect().right + 4);
+    for (const part of figure.querySelectorAll(".picture .guilty")) {
+      const picture = part.closest(".picture");
+      const [own, view] = [part, picture].map((box) => box.getBoundingClientRect());
+      // If the bar is wider than the screen, its label matters more than its end.
+      picture.scrollLeft += Math.max(0, Math.min(own.right - view.right + 4, own.left - view.left - BAR.label));
+    }
   });
   return figure;
 }
@@ -110,6 +114,7 @@ function renderStory(report, ops, proofs, violation, index) {
     "figure",
     {},
     element("p", { class: "meaning" }, violation.title),
+    renderQuorums(ops, cited, violation.story),
     element("div", { class: "beside" }, picture, element("figcaption", {}, element("ol", { class: "story" }, ...story))),
     renderBarLegend(ops, cited),
     element("p", { class: "note" }, "Invocations and completions are in their real order, but the time axis is not to scale."),

@@ -27,9 +27,10 @@ function renderReport() {
   };
   const parts = [
     renderVerdict(report),
-    renderCosts(report),
+    leadsWithProof(report) ? null : renderCosts(report),
     renderBreach(report),
     renderCounterexample(report, ops, proofs, show),
+    ...(leadsWithProof(report) ? [section("facts", "Guarantee and evidence", renderFacts(report)), renderCosts(report)] : []),
     renderRunContext(),
     ops.count ? renderTimeline(timeline, stepper) : null,
     renderPlots(report),

@@ -10,11 +10,23 @@ function renderSpaceTime(proof) {
     { class: "picture", tabindex: 0, role: "group", "aria-label": "Messages between clients and replicas" },
     template.content.cloneNode(true),
   );
+  keepLaneNames(picture);
   const note =
     "Arrows are messages. The messages of a read are green, with a hollow head. The messages of a write are purple, with a filled head. " +
     "Faint arrows belong to other operations. A cross marks a lost message. The lane of a replica shows the value it holds. " +
     "Point at an operation to highlight its messages; click to keep them highlighted.";
   return element("figure", { class: "behind" }, element("h3", {}, "Messages between replicas"), picture, element("p", { class: "note" }, note));
+}
+
+/** Keeps the names of the lanes in view, above the arrows, while the diagram scrolls. */
+function keepLaneNames(picture) {
+  const diagram = picture.querySelector("svg");
+  const names = svg("g", { class: "lane-names" }, ...diagram.querySelectorAll("text.lane"));
+  diagram.append(names);
+  picture.addEventListener("scroll", () => {
+    const scale = diagram.viewBox.baseVal.width / diagram.getBoundingClientRect().width;
+    names.setAttribute("transform", `translate(${picture.scrollLeft * scale})`);
+  });
 }
 
 /** Pointing at an element with `data-op` highlights all elements under `root` with the same `data-op`. */

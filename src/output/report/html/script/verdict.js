@@ -37,9 +37,14 @@ function renderVerdict(report) {
     ),
     // A valid verdict means nothing if no violation could have been observed.
     result.evidence.vacuous ? null : element("p", { class: "lead" }, verdictSentence(result, report.object === "total-queue")),
-    element("dl", { class: "facts" }, ...facts(report).flatMap(fact)),
+    leadsWithProof(report) ? null : renderFacts(report),
   );
 }
+
+/** Whether the counterexample comes before the facts. Below a pass, it is only an example of what is allowed. */
+const leadsWithProof = ({ result }) => result.headline.mark === "violated" && result.violations.length > 0;
+
+const renderFacts = (report) => element("dl", { class: "facts" }, ...facts(report).flatMap(fact));
 
 /** The counterexample to a guarantee weaker than linearizability. */
 function renderBreach({ result: { breach } }) {

@@ -48,7 +48,7 @@ pub(super) fn find(
         .ok_or("expected NAMESPACE/STATEFULSET, or a label selector as in NAMESPACE/app=etcd")?;
     let has_faults = !search.faults.is_empty();
     if has_faults && search.helper_image.is_none() {
-        return Err("faults are injected from helper pods; expected --helper-image with an image that has `sh`, `nsenter` and \
+        return Err("faults are injected from helper pods; expected --helper-image with an image that has `sh`, `find`, `nsenter` and \
                     `nft`, as in docs/your-cluster.md"
             .to_owned());
     }

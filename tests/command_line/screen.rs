@@ -1,0 +1,181 @@
+//! An answer fits one screen, leads with the worst, and suggests only commands that work.
+
+use std::fs;
+
+use super::next::{clusters, pasted};
+use super::{Shell, project};
+
+/// The answer as a user gets it.
+fn on_screen(shell: &Shell, arguments: &str) -> String {
+    let output = shell.command(arguments).env_remove("QUORATE_LINES").output().expect("it starts");
+    assert!(matches!(output.status.code(), Some(0..=2)), "{arguments}: {output:?}");
+    let text = String::from_utf8(output.stdout).expect("it prints text");
+    assert!(text.lines().count() <= 30, "{arguments}:\n{text}");
+    text
+}
+
+#[test]
+fn each_simulated_answer_of_the_first_pages_fits() {
+    let shell = Shell::new();
+    shell.quorate("init --examples").ends(0);
+    let pages = ["README.md", "docs/tutorial.md"]
+        .map(|page| fs::read_to_string(project(page)).unwrap())
+        .concat();
+    let mut count = 0;
+    for line in pages.lines().filter(|line| !line.contains("--system")) {
+        let Some(rest) = line.trim_start_matches("$ ").strip_prefix("quorate ") else { continue };
+        let call = rest.split('#').next().unwrap().replace("--runs 100", "--runs 2");
+        match call.split(' ').next().unwrap() {
+            "run" => on_screen(&shell, &format!("{call} --seed 1")),
+            "explain" | "probe" | "torture" => on_screen(&shell, &call),
+            _ => continue,
+        };
+        count += 1;
+    }
+    assert!(count > 15, "{count}");
+}
+
+#[test]
+fn a_short_answer_keeps_its_headline_its_kinds_of_caveats_and_its_next_command() {
+    let shell = Shell::new();
+    for cluster in clusters().iter().map(|cluster| cluster.replace('\'', "")) {
+        // Such a setting would need quotes.
+        if cluster.split(' ').count() % 2 == 0 {
+            continue;
+        }
+        for call in [
+            format!("run --like {cluster} --nemesis partition --ops 2000 --seed 1"),
+            format!("explain {cluster} --consistency linearizable --failures 1"),
+        ] {
+            let (short, whole) = (on_screen(&shell, &call), shell.quorate(&call).out);
+            assert_eq!(short.lines().next(), whole.lines().next());
+            assert_eq!(short.split("\nnext ").nth(1), whole.split("\nnext ").nth(1));
+            for label in ["\nassumes ", "\nnot tested ", "\nrequired ", "\nwarning "] {
+                assert_eq!(short.contains(label), whole.contains(label), "{call}:\n{short}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_mark_of_a_requirement_is_its_answer_alone() {
+    let shell = Shell::new();
+    for (r, w) in (1..=3).flat_map(|r| (1..=3).map(move |w| (r, w))) {
+        let explain = |wish: &str| {
+            shell.quorate(&format!("explain -n 3 -r {r} -w {w} --may-lose-writes {wish}"))
+        };
+        let both = explain("--consistency linearizable --failures 1").out;
+        for (wish, words) in [
+            ("--consistency linearizable", "linearizability"),
+            ("--failures 1", "operations survive 1 failure"),
+        ] {
+            let sign = if explain(wish).code == Some(0) { '✓' } else { '✗' };
+            assert!(both.contains(&format!("  {sign} {words}\n")), "{both}");
+        }
+    }
+}
+
+#[test]
+fn lost_writes_lead_although_stale_reads_are_expected() {
+    let shell = Shell::new();
+    for seed in 1..=4 {
+        let text = on_screen(&shell, &format!("run lifecycle/power-failure --seed {seed}"));
+        assert!(text.lines().next().unwrap().contains("lost write"), "{text}");
+    }
+}
+
+#[test]
+fn a_single_file_gets_its_line_and_fix_also_on_the_page() {
+    let shell = Shell::new();
+    shell.quorate("init --examples").ends(0);
+    let call = "explain --from examples/repository/pull-request --html page.html";
+    let text = shell.quorate(call).ends(1).out;
+    for shown in [text, fs::read_to_string(shell.path("page.html")).unwrap()] {
+        assert!(shown.contains("kafka/orders.yaml:11:"), "{shown}");
+    }
+}
+
+#[test]
+fn no_command_after_did_you_mean_is_refused() {
+    let shell = Shell::new();
+    let mut tips = std::collections::BTreeSet::new();
+    for command in ["run", "explain", "torture", "compare", "recommend", "probe", "prove"] {
+        for cluster in ["-n 3 -r 2 -w 2", "etcd", "-n 3 -r 1,2"] {
+            for option in [
+                "--max-latency 20ms",
+                "--max-stale 1%",
+                "--restart",
+                "--change rf=5",
+                "--ops 50",
+                "--archive nights",
+                "--percentile 50",
+                "--until-violation",
+                "--resilience 1",
+                "--csv out.csv",
+                "--tolerance 5%",
+                "--max-downtime 1s",
+                "--value-size 100",
+                "--optimize latency",
+                "--shrink-runs 1",
+                "--preload 10",
+            ] {
+                // The stray option ends each of these calls before its work.
+                let error = shell.quorate(&format!("{command} {cluster} {option} --help")).err;
+                if error.contains("has no --") {
+                    let error = shell.quorate(&format!("{command} {cluster} {option}")).err;
+                    let tip = error
+                        .split("did you mean `quorate ")
+                        .nth(1)
+                        .and_then(|rest| rest.split('`').next());
+                    tips.extend(tip.map(str::to_owned));
+                }
+            }
+        }
+    }
+    assert!(tips.len() > 5, "{tips:?}");
+    for tip in tips {
+        let after = pasted(&shell, &tip);
+        assert!(matches!(after.code, Some(0..=2)), "{tip}: {}", after.err);
+    }
+}
+
+#[test]
+fn ordinary_histories_are_decided() {
+    let shell = Shell::new();
+    for (value, missing) in [(r#""a""#, r#""""#), (r#""a""#, "null"), ("7", "0"), ("7", "null")] {
+        for (last, code) in [(missing, 0), (value, 1)] {
+            let steps = [
+                ("put", value, "null"),
+                ("get", "null", value),
+                ("delete", "null", "null"),
+                ("get", "null", last),
+            ];
+            let operation = |(time, (op, input, output))| {
+                format!(
+                    r#"{{"ClientId":0,"Input":{{"Op":"{op}","Key":"k","Value":{input}}},"Call":{time}0,"Output":{{"Value":{output}}},"Return":{time}5}}"#
+                )
+            };
+            shell.write(
+                "h.json",
+                format!("[{}]", (1..).zip(steps).map(operation).collect::<Vec<_>>().join(",\n")),
+            );
+            shell.quorate("check h.json").ends(code);
+        }
+    }
+    let events = |f: &str, values: &[&str]| {
+        let pair = |value| {
+            ["invoke", "ok"]
+                .map(|kind| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n"))
+                .concat()
+        };
+        shell.write("h.edn", values.iter().map(pair).collect::<String>());
+    };
+    for (first, code) in [("5", 0), ("nil", 1), ("6", 1)] {
+        events("txn", &["[[:r :x 5] [:w :y 1]]", &format!("[[:r :y 1] [:r :z {first}]]")]);
+        shell.quorate("check h.edn --initial 5 --certificate proof.json").ends(code);
+        assert!(shell.quorate("verify h.edn proof.json").code <= Some(code));
+    }
+    events("read", &["[]", "[]"]);
+    shell.quorate("check h.edn").ends(2);
+    shell.quorate("check h.edn --initial []").ends(2);
+}
