@@ -61,6 +61,11 @@ fn end(why: &'static str) {
     }
 }
 
+/// Cancels the work under the current [`TimeLimit`], which then does not count as reached.
+pub(super) fn end_limited_work() {
+    OVER.store(true, SeqCst);
+}
+
 /// Ends the work as a time limit does, at a moment that a test chooses.
 #[cfg(test)]
 pub(super) fn reach_time_limit() {
@@ -177,9 +182,10 @@ impl TimeLimit {
 
     /// Ends the time limit. Returns whether it was reached.
     pub(super) fn end(self) -> bool {
-        let Some((done, timer)) = self.0 else { return false };
-        drop(done);
-        let is_reached = timer.join().unwrap_or(false);
+        let is_reached = self.0.is_some_and(|(done, timer)| {
+            drop(done);
+            timer.join().unwrap_or(false)
+        });
         OVER.store(false, SeqCst);
         if SIGNALLED.load(SeqCst) {
             OVER.store(true, SeqCst);

@@ -76,6 +76,9 @@ pub(super) struct TortureArgs {
     /// Time limit, such as 30m, which shrinking may exceed by a tenth or by 5s; if it ends the campaign before --runs, the result is inconclusive.
     #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
+    /// End the campaign at its first failure, and shrink that.
+    #[arg(long, conflicts_with = "known")]
+    fail_fast: bool,
     /// Number of operations per simulated run (default: 1000).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]
     ops: Option<u64>,
@@ -282,6 +285,11 @@ impl TortureArgs {
         })
     }
 
+    /// Whether `--fail-fast` ends a campaign with this tally.
+    fn ends_at(&self, tally: &Tally) -> bool {
+        self.fail_fast && tally.groups.iter().any(|group| group.is_failure)
+    }
+
     fn jobs(&self) -> usize {
         let cores = || available_parallelism().map_or(1, usize::from);
         self.jobs.map_or_else(cores, usize::from)
@@ -387,7 +395,14 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         unsaved.note(store.end());
     }
 
-    let missing = stored.lost().or_else(|| store.manifest().missing_runs(&tally, stop));
+    let missing = stored.lost().or_else(|| {
+        let why = store.manifest().missing_runs(&tally, stop)?;
+        Some(if stop.is_none() && args.ends_at(&tally) {
+            "--fail-fast has ended it".to_owned()
+        } else {
+            why
+        })
+    });
     let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));
     about.seconds += begun.elapsed().as_secs_f64();
     unsaved.note(about.save(&dir));
@@ -498,6 +513,9 @@ impl Trials<'_> {
 
     /// When a campaign with a failure turns to shrinking it. One that owes a number of runs does these first.
     fn shrink_from(&self) -> Option<Instant> {
+        if self.args.fail_fast {
+            return Some(self.begun);
+        }
         let shrinks = self.args.runs.is_none()
             && self.args.shrink_runs != Some(0)
             && !self.plan.workloads.iter().any(|workload| workload.target.is_existing());
@@ -545,7 +563,7 @@ impl Trials<'_> {
         let is_out_of_time = limit.end()
             || self.real.is_some()
                 && args.time.is_some()
-                && ran.as_ref().is_ok_and(|(tally, _)| tally.trials > 0);
+                && ran.as_ref().is_ok_and(|(tally, _)| tally.trials > 0 && !args.ends_at(tally));
         let stop = if interrupt.pressed() {
             Some(Stop::Interrupted)
         } else {
@@ -597,6 +615,9 @@ fn campaign(
     let (mut covered, mut grown) = (done.covered, begun);
     let tally = torture::continue_from(done, plan, args.jobs(), cancel, store, &mut |tally| {
         progress.describe(|| far(plan, tally, before, begun.elapsed()));
+        if args.ends_at(tally) {
+            super::interrupt::end_limited_work();
+        }
         if tally.covered > covered {
             (covered, grown) = (tally.covered, Instant::now());
         }

@@ -229,8 +229,8 @@ mod at_length {
     /// Whether a default campaign accuses a store.
     fn is_accused(store: &str, flaw: &str) -> bool {
         let shell = copy_of("tests/live/flawed");
-        let mut command =
-            shell.command(&format!("torture {store}.toml --time-limit 5m --shrink-runs 0"));
+        let mut command = shell
+            .command(&format!("torture {store}.toml --time-limit 5m --shrink-runs 0 --fail-fast"));
         let output = command.env("QUORATE_FLAW", flaw).output().expect("the program starts");
         assert!(matches!(output.status.code(), Some(0..=2)), "{output:?}");
         let is_accused = output.status.code() == Some(1);
