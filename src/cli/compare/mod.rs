@@ -263,7 +263,7 @@ fn condition(name: &str) -> Result<Scenario, String> {
         "none" => "healthy",
         "partition" => "partitioned",
         "crash" | "kill" => "node-down",
-        "slow-links" => "one-slow-node",
+        "slow-links" | "slow-node" | "slow" => "one-slow-node",
         _ => name,
     };
     find_named(&Scenario::ALL, Scenario::name, name)

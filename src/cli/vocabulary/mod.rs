@@ -60,6 +60,7 @@ fn translate(line: &mut Line<'_>) {
     databases::levels(line);
     shape::data_centres(line);
     shape::roles(line);
+    shape::replicas_on_nodes(line);
     results::name_runs(line);
     repeats::last_values(line);
 }

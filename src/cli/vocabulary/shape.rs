@@ -4,7 +4,7 @@
 
 use quorate_engine::support::text::warn_once;
 
-use super::databases::named;
+use super::databases::{is_named, named};
 use super::line::{Line, Word};
 
 /// Guessed options that count or name data centres.
@@ -72,6 +72,20 @@ pub(super) fn standbys(line: &mut Line<'_>) {
         ));
         Some(vec![Word::option("nodes", nodes.to_string())])
     });
+}
+
+/// Translates `-n 3 --nodes 5` to three replicas on five nodes. Alone, each of the two counts the nodes.
+pub(super) fn replicas_on_nodes(line: &mut Line<'_>) {
+    let count = |option| line.value(option).and_then(|value| value.parse::<u16>().ok());
+    let has_both = count("n").zip(count("nodes")).is_some_and(|(replicas, nodes)| replicas < nodes);
+    if has_both
+        && ["run", "torture", "explain"].contains(&line.name())
+        && !line.has(&["rf"])
+        && !is_named(line)
+        && line.positionals().next().is_none()
+    {
+        line.replace(|_, word| (word.as_option()?.0 == "n").then(|| vec![word.renamed("rf")]));
+    }
 }
 
 /// Translates `--nodes 3 --arbiters 1` to three nodes of which the last is an arbiter.

@@ -23,7 +23,8 @@ const CLUSTERS: [(&str, &str); 3] =
     [("database db", "like"), ("url endpoint endpoints", "connect"), ("docker-compose", "compose")];
 
 /// The same for all other options.
-pub(super) const OPTIONS: [(&str, &str); 25] = [
+pub(super) const OPTIONS: [(&str, &str); 26] = [
+    ("until-violation stop-on-failure bail fail-fast", "fail-fast until-violation"),
     ("duration time timeout run-time runtime max-time", "duration time-limit"),
     ("n cluster-size brokers members servers instances", "nodes"),
     ("replicas replication-factor replication", "rf"),
@@ -122,7 +123,20 @@ pub(super) fn of_clusters(line: &mut Line<'_>) {
     });
 }
 
+/// The percentile in a name such as `max-p99` or `p99-latency`.
+fn percentile_in(name: &str) -> Option<&str> {
+    match name.trim_start_matches("max-").trim_end_matches("-latency").strip_prefix('p')? {
+        "999" => Some("99.9"),
+        number => number.parse::<f64>().is_ok().then_some(number),
+    }
+}
+
 pub(super) fn of_options(line: &mut Line<'_>) {
+    line.replace(|line, word| {
+        let flag = format!("lose-{}", word.as_option().filter(|(name, _)| *name == "failures")?.1?);
+        let flag = meant(&OPTIONS, &flag, |option| line.takes(option)).unwrap_or(&flag);
+        line.takes(flag).then(|| vec![Word::flag(flag)])
+    });
     line.replace_unknown(|line, word, (name, value)| {
         let option = match name {
             "seeds" if value?.contains("..") && line.takes("runs") => {
@@ -142,6 +156,12 @@ pub(super) fn of_options(line: &mut Line<'_>) {
                 return Some(vec![Word::flag(
                     meant(&OPTIONS, &flag, |it| line.takes(it)).unwrap_or(&flag),
                 )]);
+            }
+            _ if line.takes("percentile") && percentile_in(name).is_some() => {
+                return Some(vec![
+                    word.renamed("max-latency"),
+                    Word::option("percentile", percentile_in(name)?),
+                ]);
             }
             "port" if line.takes("listen") => {
                 return Some(vec![Word::option("listen", format!("127.0.0.1:{}", value?))]);

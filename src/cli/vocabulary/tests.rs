@@ -27,6 +27,10 @@ fn guesses_become_the_command_that_was_meant() {
             "explain kafka --acks -1 --min-insync-replicas 2",
             "explain kafka --write=-1 --min-insync=2",
         ),
+        ("explain etcd --failures zone", "explain etcd --lose-rack"),
+        ("run --n 3 --nodes 5", "run --rf=3 --nodes 5"),
+        ("compare --max-p999 5ms", "compare --max-latency=5ms --percentile=99.9"),
+        ("serve runs", "serve --store=runs"),
         ("explain --like cassandra --rf 3", "explain cassandra --rf 3"),
         ("validate --db cassandra --dcs 2 --rf 3", "explain cassandra --rf=dc1=3,dc2=3"),
         (
