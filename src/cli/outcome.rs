@@ -340,8 +340,12 @@ impl Reported {
         });
         screen.append(self.reports());
         screen.part().push('\n');
-        screen.append(self.tested());
-        screen.append(report.caveats());
+        let mut tested = self.tested();
+        tested.append(report.caveats());
+        if night.headline.exit_code() == 1 {
+            tested.make_optional(Rank::Important);
+        }
+        screen.append(tested);
         if self.is_saved()
             && manifest.is_of_another_version()
             && tally.groups.iter().any(|group| group.file.is_none())
@@ -369,7 +373,12 @@ impl Reported {
                 "{} of {} runs of {} ended at a finding, and tested little else",
                 one.failed, one.runs, one.name
             );
-            entry(screen.part(), "note", &why);
+            let has_failed = night.headline.exit_code() == 1;
+            entry(
+                if has_failed { screen.optional(Rank::Helpful) } else { screen.part() },
+                "note",
+                &why,
+            );
         }
         if let Some(time) = time {
             let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));

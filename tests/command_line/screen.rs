@@ -179,3 +179,24 @@ fn ordinary_histories_are_decided() {
     shell.quorate("check h.edn").ends(2);
     shell.quorate("check h.edn --initial []").ends(2);
 }
+
+#[test]
+fn a_worse_night_fits_and_names_its_changes() {
+    let shell = Shell::new();
+    let night = |w: u8| {
+        on_screen(
+            &shell,
+            &format!("torture -n 3 -r 2 -w {w} --runs 3 --seed 7 --archive nights --fail-if-worse"),
+        )
+    };
+    night(2);
+    assert!(night(1).contains("quorums.weaker-guarantee"));
+}
+
+#[test]
+fn fail_fast_only_ends_a_campaign_that_fails() {
+    let shell = Shell::new();
+    let text = shell.quorate("torture -n 3 -r 1 -w 1 --runs 1M --fail-fast").ends(1).out;
+    assert!(text.contains("--fail-fast has ended it") && text.contains("-shrunk.toml"), "{text}");
+    assert!(shell.quorate("torture --runs 3 --fail-fast").ends(0).out.contains("in 3 runs"));
+}

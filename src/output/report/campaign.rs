@@ -140,7 +140,7 @@ fn title(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
     let title = format!("{sign}: {finding} in {} of {workload}", counted(*count, "run"));
     // Each run of a varied workload has a cluster of its own.
     let base = &workloads[*workload_index];
-    if base.varied.is_empty() && base.like.is_none() {
+    if base.varied.is_empty() && base.like.is_none() && !base.is_named_after_cluster() {
         format!("{title}, {}", subject(base))
     } else {
         title

@@ -52,15 +52,26 @@ impl Screen {
         &mut forms[place].1
     }
 
-    /// Adds a list that loses its explanations first, and at the rank `last` all items but the first. It never vanishes.
+    /// Adds a list that loses its explanations first, and at the rank `last` all items but the first.
     pub(super) fn caveats(&mut self, label: &str, texts: &[String], last: Rank) {
+        const SOME: usize = 4;
         let briefs: Vec<String> = texts.iter().map(|text| in_brief(text)).collect();
         let [first, others @ ..] = &briefs[..] else { return };
         items(self.part(), label, texts);
-        entry(self.shorter(Rank::Background), label, &briefs.join("; "));
+        items(self.shorter(Rank::Background), label, &briefs);
+        if briefs.len() > SOME {
+            let mut some = briefs[..SOME].to_vec();
+            some[SOME - 1] += &format!("; and {} more", briefs.len() - SOME);
+            items(self.shorter(last.min(Rank::Helpful)), label, &some);
+        }
         if !others.is_empty() {
             entry(self.shorter(last), label, &format!("{first}; and {} more", others.len()));
         }
+    }
+
+    /// Lets every part be left out.
+    pub fn make_optional(&mut self, rank: Rank) {
+        self.parts.iter_mut().for_each(|part| part.shorter.push((rank, String::new())));
     }
 
     pub fn append(&mut self, other: Self) {
@@ -147,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_of_caveats_never_vanishes() {
+    fn a_shortened_list_of_caveats_counts_the_rest() {
         let long = "a node is replaced before it serves any read to any of its clients";
         let texts = ["clocks agree; otherwise writes are lost", long, long].map(str::to_owned);
         let mut screen = Screen::default();

@@ -1,7 +1,7 @@
 //! What holds for a group of datasets.
 
 use quorate_engine::databases::settings::{Assumption, System, is_assumption};
-use quorate_engine::explain::{Group, Guarantee, Within, operations};
+use quorate_engine::explain::{Group, Guarantee, Requirement, Within, operations};
 use quorate_engine::model::topology::{Clients, Domain, Service, Tolerance, some_of};
 
 use super::{Block, Explained};
@@ -56,6 +56,11 @@ fn within(all: &[Within]) -> Vec<String> {
 }
 
 impl Explained<'_> {
+    fn misses_other_than_consistency(&self) -> bool {
+        let mut missed = self.answers.unmet.iter().flatten().flatten().peekable();
+        missed.peek().is_some() && missed.all(|unmet| unmet.requirement != Requirement::Consistency)
+    }
+
     pub(super) fn group(&self, group: &Group) -> Vec<Block> {
         let (Guarantee { title, promise, assumptions, remarks, .. }, tolerance) =
             (&group.answer.guarantee, &group.answer.tolerance);
@@ -86,8 +91,8 @@ impl Explained<'_> {
             .changes
             .iter()
             .map(|remedy| format!("{remedy}."))
-            // Beside a fix, it would read as if there were none.
-            .chain(remedies.limit.clone().filter(|_| self.fixes.is_empty()))
+            // If another requirement is missed, it would read as if that had no remedy.
+            .chain(remedies.limit.clone().filter(|_| !self.misses_other_than_consistency()))
             .collect();
         if remedies.is_empty() && !promise.remedy.is_empty() {
             remedies.push(promise.remedy.clone());

@@ -106,7 +106,7 @@ fn impact(workload: &OfWorkload) -> String {
     for (metric, runs) in workload.impact.iter().filter(|(_, runs)| runs.mean() > 0.0) {
         let mean = metric.show(runs.mean());
         parts.push(match metric {
-            Metric::Downtime => format!("writes stalled for up to {mean}"),
+            Metric::Downtime => format!("the longest stall of writes averaged {mean}"),
             Metric::StaleReads => format!("{mean} of reads were stale"),
             Metric::LostWrites => format!("{mean} writes were lost"),
         });
@@ -294,13 +294,16 @@ impl NightReport<'_> {
                 "\nTo accept a {what}, give it a reason in the file of --known:\n\n{}\n",
                 unlisted.join("\n\n")
             );
+            let short = screen.shorter(Rank::Important);
+            entry(
+                short,
+                "to accept",
+                "add [[known]] with its id and a reason to the file of --known",
+            );
             // The identifier of a change stands nowhere else.
-            if changes::known_entries(self.night).is_empty() {
-                entry(
-                    screen.shorter(Rank::Important),
-                    "to accept",
-                    "add [[known]] with its id and a reason to the file of --known",
-                );
+            let open = self.night.changes.iter().filter(|change| change.reason.is_none());
+            for id in open.filter_map(|change| change.id.as_deref()) {
+                entry(short, "change", id);
             }
         }
         screen
