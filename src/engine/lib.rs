@@ -15,6 +15,7 @@ pub mod compat;
 pub mod databases;
 pub mod explain;
 pub mod guarantee;
+pub mod manifests;
 pub mod model;
 pub mod runs;
 pub mod support;

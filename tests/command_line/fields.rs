@@ -30,9 +30,10 @@ fn text(value: &Value) -> &str {
 
 fn tables() -> Value {
     let mut all = Map::new();
-    for folder in fs::read_dir(project("src/engine/databases")).expect("it is there") {
-        let path = folder.expect("it is readable").path().join("manifests/fields.toml");
-        let Ok(content) = fs::read_to_string(path) else { continue };
+    let shared = project("src/engine/manifests");
+    let readers = fs::read_dir(shared.join("readers")).expect("it is there");
+    for folder in readers.map(|entry| entry.expect("it is readable").path()).chain([shared]) {
+        let Ok(content) = fs::read_to_string(folder.join("fields.toml")) else { continue };
         for (name, table) in toml::from_str::<Map<String, Value>>(&content).expect("it is TOML") {
             assert!(all.insert(name.clone(), table).is_none(), "two tables are named {name}");
         }

@@ -199,9 +199,10 @@ fn the_checker_has_no_cyclic_dependencies() {
 }
 
 #[test]
-fn only_its_folder_and_its_row_know_a_database() {
+fn only_its_folder_its_reader_and_their_rows_know_a_database() {
     let src = root().join("src");
-    let homes = [engine().join("databases/mongodb"), engine().join(COMPAT)];
+    let homes = ["databases/mongodb", "manifests/readers/mongodb.rs", COMPAT]
+        .map(|home| engine().join(home));
     let others = files(&src).into_iter().filter(|(path, _)| {
         !homes.iter().any(|home| path.starts_with(home)) && !path.ends_with("tests.rs")
     });
@@ -210,9 +211,13 @@ fn only_its_folder_and_its_row_know_a_database() {
         let code = without_tests(text).to_lowercase();
         ["mongodb::", "::mongodb", "\"mongodb\""].iter().any(|name| code.contains(name))
     };
-    let naming: Vec<PathBuf> =
+    let mut naming: Vec<PathBuf> =
         others.filter(|(_, text)| is_naming(text)).map(|(path, _)| path).collect();
-    assert_eq!(naming, [engine().join("databases/mod.rs")]);
+    naming.sort();
+    assert_eq!(
+        naming,
+        ["databases/mod.rs", "manifests/readers/mod.rs"].map(|table| engine().join(table))
+    );
 }
 
 #[test]
@@ -283,7 +288,12 @@ fn no_decision_reads_a_sentence_of_quorate() {
     // Folders and files of these names read what an earlier release has stored, or are tests.
     let earlier_or_tests = [COMPAT, "earlier", "earlier.rs", "matrix", "tests.rs"];
     // These read the words of databases and of other programs.
-    let foreign = ["src/engine/databases", "src/engine/support", "src/engine/worlds/live"];
+    let foreign = [
+        "src/engine/databases",
+        "src/engine/manifests",
+        "src/engine/support",
+        "src/engine/worlds/live",
+    ];
     // These lie among them, but pass on Quorate's own errors.
     let own = ["manifests/mod.rs", "manifests/render/mod.rs", "own/model.rs"];
     let mut found = Vec::new();

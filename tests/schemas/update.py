@@ -25,7 +25,7 @@ import yaml  # type: ignore[import-untyped]
 Json = dict[str, Any]
 
 HERE = Path(__file__).resolve().parent
-DATABASES = HERE.parents[1] / "src/engine/databases"
+MANIFESTS = HERE.parents[1] / "src/engine/manifests"
 KINDS = {
     "apps": ["StatefulSet", "Deployment", "ReplicaSet"],
     "batch": ["Job"],
@@ -243,7 +243,7 @@ def main() -> int:
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if a field is not classified")
     options = parser.parse_args()
     tables: Json = {}
-    for file in DATABASES.glob("*/manifests/fields.toml"):
+    for file in MANIFESTS.rglob("fields.toml"):
         tables |= tomllib.loads(file.read_text(encoding="utf-8"))
     with tempfile.TemporaryDirectory() as folder:
         sources = download(Path(folder), options.latest)

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::ValueEnum;
-use quorate_engine::databases::manifests::Services;
+use quorate_engine::manifests::Services;
 use quorate_engine::support::escape::{self, shell_word};
 use serde_json::Value;
 

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result, bail, ensure};
 use quorate_engine::cluster::Deployment;
 use quorate_engine::databases::live::Existing;
-use quorate_engine::databases::manifests::{Cluster, Services};
 use quorate_engine::databases::settings::{DatabaseConfig, PLAIN_QUORUMS};
 use quorate_engine::explain::{Checkout, Question};
+use quorate_engine::manifests::{Cluster, Services};
 use quorate_engine::workloads::File;
 use quorate_engine::worlds::live::{Members, discover};
 

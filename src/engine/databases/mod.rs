@@ -5,37 +5,36 @@
 //! | `mod.rs` | its row |
 //! | `settings.rs` | its settings, the modes that stand for them, its own rule, and the protocol that models it |
 //! | `files.rs` | the reader of its configuration files, and of what its tools print |
-//! | `manifests.rs` | how it is found in Compose files, resources of Kubernetes and Terraform |
 //! | `live/` | how to install, start and discover it, its client, and what its vendor guarantees |
 #![expect(clippy::unnecessary_wraps, reason = "all databases fill in the same signatures")]
 
 mod common;
 mod lists;
 
-mod cassandra;
-mod ceph;
+pub(crate) mod cassandra;
+pub(crate) mod ceph;
 mod chubby;
 mod consul;
 mod dynamo;
 mod dynamodb;
-mod etcd;
+pub(crate) mod etcd;
 mod galera;
 mod glusterfs;
 mod hbase;
 mod hdfs;
-mod kafka;
-mod mongodb;
+pub(crate) mod kafka;
+pub(crate) mod mongodb;
 mod mysql;
 mod nats;
 mod ovsdb;
-mod postgresql;
+pub(crate) mod postgresql;
 mod quorums;
 mod rabbitmq;
-mod redis;
-mod zookeeper;
+pub(crate) mod redis;
+pub(crate) mod zookeeper;
 
 pub use self::common::files::system_of as system_of_file;
-pub use common::{Access, ModeNames, System, live, manifests, settings, settings_of};
+pub use common::{Access, ModeNames, System, live, settings, settings_of};
 pub(crate) use common::{
     Compatible, Database, HelperKind, config_in_modes, files, given, internals, own,
 };

@@ -4,7 +4,8 @@ use super::{Checkout, file};
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::{DatabaseConfig, System};
-use crate::databases::{Database, files, manifests};
+use crate::databases::{Database, files};
+use crate::manifests;
 use crate::model::topology::{Origin, Placement, some_of};
 
 /// A cluster as the command line describes it. Lists of nodes, racks and regions are as the user typed them.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use quorate_engine::databases::manifests::Skip;
 use quorate_engine::explain::{Examined, Finding, Level, Report, State};
+use quorate_engine::manifests::Skip;
 use quorate_engine::support::escape;
 use quorate_engine::support::wording::{abridged, capitalised, counted};
 use serde_json::{Value, json};

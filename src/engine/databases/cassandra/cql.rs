@@ -80,7 +80,7 @@ fn starts_with(line: &str, verbs: &[&str]) -> bool {
 }
 
 /// Whether a statement that defines or alters a keyspace starts here.
-pub(super) fn is_keyspace(line: &str) -> bool {
+pub(crate) fn is_keyspace(line: &str) -> bool {
     starts_with(line, &["create", "alter"])
 }
 

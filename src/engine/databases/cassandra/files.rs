@@ -9,7 +9,6 @@ use super::strategy::{Strategy, StrategyError};
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Source, Unknown};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on};
-use crate::databases::manifests::repository::extension;
 use crate::model::topology::{Node, Origin, Placement, Spread};
 
 pub(super) const FORMAT: Format = Format {
@@ -44,7 +43,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
 }
 
 /// The keyspaces and the settings in these files, on nodes that a manifest describes.
-pub(super) fn on_nodes(files: &[File<'_>], nodes: Vec<Node>) -> Result<Deployment, String> {
+pub(crate) fn on_nodes(files: &[File<'_>], nodes: Vec<Node>) -> Result<Deployment, String> {
     let mut status = Status::default();
     status.nodes = nodes;
     with_status(files, status, Deployment::default())
@@ -91,7 +90,7 @@ fn with_status(
         deployment.notes.push(super::settings::note_on_view(keyspace, name));
     }
     let is_yaml = |file: &&File<'_>| {
-        ["yaml", "yml"].contains(&extension(file.path))
+        [".yaml", ".yml"].iter().any(|ending| file.path.ends_with(ending))
             || file.lines().any(|line| is_of_yaml(line.text))
     };
     deployment

@@ -6,7 +6,7 @@ use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Unk
 use crate::databases::files::file::{File, Line};
 use crate::model::topology::{Origin, Placement, Spread};
 
-pub(super) const KEYSPACE: &str = "system_auth";
+pub(crate) const KEYSPACE: &str = "system_auth";
 /// The default of `auth_read_consistency_level`. A login writes nothing.
 pub(super) const LEVELS: &[(&str, &str)] = &[("read", "LOCAL_QUORUM"), ("write", "ONE")];
 
@@ -61,7 +61,7 @@ pub(super) fn add(deployment: &mut Deployment, files: &[File<'_>], has_yaml: boo
 }
 
 /// Adds `system_auth` as K8ssandra sets it up, with up to three replicas in each data centre.
-pub(super) fn add_of_operator(deployment: &mut Deployment, origin: Origin) {
+pub(crate) fn add_of_operator(deployment: &mut Deployment, origin: Origin) {
     let topology = &deployment.topology;
     let regions: BTreeSet<&String> = topology.nodes.iter().map(|node| &node.region).collect();
     let count = |region: &String| (region.clone(), topology.members(region).len().min(3) as u16);

@@ -1,15 +1,14 @@
 //! Cassandra and Scylla.
 
-mod cql;
-mod files;
+pub(crate) mod cql;
+pub(crate) mod files;
 mod live;
-mod logins;
-mod manifests;
+pub(crate) mod logins;
 mod settings;
 mod status;
 mod strategy;
 mod upkeep;
-mod yaml;
+pub(crate) mod yaml;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
@@ -17,10 +16,10 @@ use super::settings::DatabaseConfig;
 use super::{Compatible, Database, System, given};
 use crate::databases::live::RealCluster;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::CASSANDRA, &settings::SCYLLA],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
+    tool_outputs: None,
     data_files: &["*/CommitLog-*.log", "*-Data.db"],
     servers: &[System {
         lifecycle: Some(&live::Cassandra),

@@ -1,8 +1,12 @@
 //! The keys of `cassandra.yaml` and `scylla.yaml`. Each is evaluated or harmless, or else an unknown.
 
+use std::hash::BuildHasher as _;
+
+use rustc_hash::FxBuildHasher;
+
 use crate::cluster::Unknown;
 use crate::databases::files::file::File;
-use crate::databases::manifests::tree::Tree;
+use crate::model::topology::Origin;
 
 const NO_LEVEL: &str = "clients use no level that the nodes refuse";
 const STOPS: &str = "a node whose disk fails stops, instead of serving old data";
@@ -55,7 +59,7 @@ const FIRST_WORDS: &str = "abort allocate allow alter alternator api audit auth 
     user uuid validation vector view windows workdir write zero";
 
 /// What an answer takes for granted because of a key with this value; `None` if nothing.
-pub(super) fn assumption(name: &str, value: &str) -> Option<String> {
+pub(crate) fn assumption(name: &str, value: &str) -> Option<String> {
     let value = value
         .split('#')
         .next()
@@ -80,13 +84,11 @@ pub(super) fn unknowns(file: File<'_>) -> Vec<Unknown> {
     };
     let of_line = |(text, line): (&str, usize)| {
         let (name, value) = text.split_once(':').filter(|(name, _)| is_key(name))?;
-        let mut place = Tree::of_file(file.path, text);
-        place.line = line;
-        let unknown = place.doubt(
-            assumption(name, value)?,
-            "remove that line, or review it and accept this finding",
-        );
-        let unknown = unknown.keyed(format!("yaml {name}"));
+        let remedy = "remove that line, or review it and accept this finding";
+        let mut unknown =
+            Unknown::opaque(assumption(name, value)?, remedy).keyed(format!("yaml {name}"));
+        let origin = Origin::File { path: file.path.to_owned(), line };
+        unknown.cause = Some((origin, FxBuildHasher.hash_one(text)));
         // It does no harm until a node joins, and no file tells whether one will.
         Some(if name == "auto_bootstrap" { unknown.stated() } else { unknown })
     };

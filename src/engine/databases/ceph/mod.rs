@@ -1,14 +1,16 @@
 //! Ceph.
 
 mod live;
-mod manifests;
 mod settings;
 
 use super::{Database, System};
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::CEPH],
-    manifests: Some(&manifests::MANIFESTS),
+    tool_outputs: Some((
+        "ceph",
+        "`ceph osd pool ls detail`, `ceph osd tree` and `ceph osd crush rule dump`",
+    )),
     servers: &[System {
         lifecycle: Some(&live::Ceph),
         admission: Some(&live::Ceph),

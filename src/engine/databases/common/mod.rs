@@ -3,7 +3,6 @@
 pub(crate) mod files;
 pub(crate) mod internals;
 pub mod live;
-pub mod manifests;
 mod modes;
 pub(crate) mod own;
 mod row;

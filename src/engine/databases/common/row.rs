@@ -26,8 +26,8 @@ pub(crate) struct Database {
     pub(crate) settings: &'static [&'static settings::System],
     /// How to read its own files, for `--from`.
     pub(crate) files: Option<&'static Format>,
-    /// How to find it in a repository.
-    pub(crate) manifests: Option<&'static super::manifests::Manifests>,
+    /// A product and the output of its tools that only the readers of repositories take, for a user who gave something else.
+    pub(crate) tool_outputs: Option<(&'static str, &'static str)>,
     /// The files or folders that show where it keeps its data and its write-ahead log, as patterns of `find -path`.
     pub(crate) data_files: &'static [&'static str],
     /// The ways in which it runs, for `--system` and `--connect`.
@@ -53,7 +53,7 @@ impl Database {
     pub(crate) const BASE: Self = Self {
         settings: &[],
         files: None,
-        manifests: None,
+        tool_outputs: None,
         data_files: &[],
         servers: &[],
         releases: &[],

@@ -3,20 +3,18 @@
 mod files;
 mod health;
 mod live;
-mod manifests;
 mod settings;
 
-pub(super) use self::manifests::members_at;
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
 use super::{Compatible, Database, System};
 use crate::support::time::SECOND;
 use health::alarm;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::ETCD],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
+    tool_outputs: None,
     data_files: &["*/member/snap", "*/????????????????-????????????????.wal"],
     servers: &[System {
         lifecycle: Some(&live::Etcd),

@@ -4,8 +4,8 @@ use crate::cluster::{Dataset, Otherwise, Replication, Unknown};
 use crate::model::topology::{Origin, Role};
 
 /// The topic without which no consumer group works.
-pub(super) const OFFSETS: &str = "__consumer_offsets";
-pub(super) const TRANSACTIONS: &str = "__transaction_state";
+pub(crate) const OFFSETS: &str = "__consumer_offsets";
+pub(crate) const TRANSACTIONS: &str = "__transaction_state";
 /// The internal topics. Each only exists once a client needs it.
 pub(super) const NAMES: [&str; 2] = [OFFSETS, TRANSACTIONS];
 
@@ -16,18 +16,18 @@ pub(super) fn topic(name: &str, replicas: Option<Replication>, origin: Origin) -
     dataset
 }
 
-pub(super) fn unseen_offsets(remedy: &str) -> Unknown {
+pub(crate) fn unseen_offsets(remedy: &str) -> Unknown {
     let unreplicated = Box::new(topic(OFFSETS, Replication::new(1).ok(), Origin::Given));
     Unknown::new(format!("{OFFSETS} is replicated"), remedy, Otherwise::Needed(unreplicated))
 }
 
 /// `log` is the topic of transactions, which a client may need.
-pub(super) fn unseen_transactions(log: Dataset) -> Unknown {
+pub(crate) fn unseen_transactions(log: Dataset) -> Unknown {
     let remedy = format!("describe {TRANSACTIONS}, or add the properties of those that do");
     Unknown::new("no client uses transactions", remedy, Otherwise::Needed(Box::new(log))).stated()
 }
 
-pub(super) fn unseen_controllers(remedy: &str) -> Unknown {
+pub(crate) fn unseen_controllers(remedy: &str) -> Unknown {
     let assumed = "the controllers, or ZooKeeper, survive the same failures";
     Unknown::new(assumed, remedy, Otherwise::Alone(Role::Controller))
 }

@@ -1,10 +1,9 @@
 //! Kafka.
 
 mod files;
-mod internal;
+pub(crate) mod internal;
 mod live;
-mod manifests;
-mod properties;
+pub(crate) mod properties;
 mod settings;
 mod topics;
 
@@ -16,10 +15,10 @@ use super::{Database, System, given};
 use crate::cluster::spec::ClusterSpec;
 use crate::support::time::SECOND;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::KAFKA],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
+    tool_outputs: None,
     data_files: &["*/meta.properties"],
     servers: &[System {
         lifecycle: Some(&live::Kafka),

@@ -6,18 +6,18 @@ use crate::databases::files::file::{File, Line, property, without_breaks};
 use crate::model::topology::Origin;
 
 /// A setting of brokers. A truth value is 0 or 1.
-pub(super) struct Setting {
+pub(crate) struct Setting {
     /// Its name for a topic; empty if topics have none.
-    pub(super) of_topic: &'static str,
-    pub(super) of_broker: &'static str,
-    pub(super) default: u64,
+    pub(crate) of_topic: &'static str,
+    pub(crate) of_broker: &'static str,
+    pub(crate) default: u64,
 }
 
 const fn setting(of_topic: &'static str, of_broker: &'static str, default: u64) -> Setting {
     Setting { of_topic, of_broker, default }
 }
 
-pub(super) const SETTINGS: [Setting; 7] = [
+pub(crate) const SETTINGS: [Setting; 7] = [
     setting("min.insync.replicas", "min.insync.replicas", 1),
     setting("unclean.leader.election.enable", "unclean.leader.election.enable", 0),
     setting("flush.messages", "log.flush.interval.messages", i64::MAX as u64),
@@ -26,13 +26,13 @@ pub(super) const SETTINGS: [Setting; 7] = [
     setting("", "transaction.state.log.replication.factor", 3),
     setting("", "transaction.state.log.min.isr", 2),
 ];
-pub(super) const MINIMUM: usize = 0;
-pub(super) const UNCLEAN: usize = 1;
-pub(super) const FLUSH: usize = 2;
-pub(super) const FACTOR: usize = 3;
-pub(super) const OFFSETS_FACTOR: usize = 4;
-pub(super) const TRANSACTIONS_FACTOR: usize = 5;
-pub(super) const TRANSACTIONS_MINIMUM: usize = 6;
+pub(crate) const MINIMUM: usize = 0;
+pub(crate) const UNCLEAN: usize = 1;
+pub(crate) const FLUSH: usize = 2;
+pub(crate) const FACTOR: usize = 3;
+pub(crate) const OFFSETS_FACTOR: usize = 4;
+pub(crate) const TRANSACTIONS_FACTOR: usize = 5;
+pub(crate) const TRANSACTIONS_MINIMUM: usize = 6;
 
 const VOTERS: &str = "controller.quorum.voters";
 /// The names that only a server has, and those that only a client has.
@@ -109,7 +109,7 @@ pub(super) struct Properties<'a> {
     pub(super) stray: Vec<(usize, u64, Line<'a>)>,
 }
 
-pub(super) const ACKS: [&str; 4] = ["0", "1", "all", "-1"];
+pub(crate) const ACKS: [&str; 4] = ["0", "1", "all", "-1"];
 
 type Entry<'a> = (Line<'a>, &'a str, &'a str);
 

@@ -3,7 +3,6 @@
 mod files;
 mod javascript;
 mod live;
-mod manifests;
 mod script;
 mod settings;
 mod status;
@@ -15,10 +14,10 @@ use super::{Database, System, given};
 use crate::cluster::spec::ClusterSpec;
 use crate::support::time::SECOND;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::MONGODB],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
+    tool_outputs: None,
     data_files: &["*/WiredTiger.wt", "*/WiredTigerLog.*"],
     servers: &[System {
         lifecycle: Some(&live::MongoDb),

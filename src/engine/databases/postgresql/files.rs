@@ -10,6 +10,8 @@ use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on};
 use crate::model::topology::Origin;
 
+pub(crate) const OPERATOR: &str = "CloudNativePG";
+
 pub(super) const FORMAT: Format = Format {
     system: "postgresql",
     kinds: "postgresql.conf, postgresql.auto.conf",
@@ -251,7 +253,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let by_operator = lines().find(|line| line.text.starts_with("cnpg."));
     add_failover(&mut dataset, knowledge, files, &list);
     if let Some(line) = by_operator {
-        knowledge.manager = Some(super::manifests::OPERATOR.to_owned());
+        knowledge.manager = Some(OPERATOR.to_owned());
         dataset.set_origin("no-failover", line.origin());
     }
     let is = |name, value: &str| nodes.find(name, |own| own.eq_ignore_ascii_case(value));

@@ -1,10 +1,9 @@
 //! PostgreSQL.
 
 mod conf;
-mod files;
+pub(crate) mod files;
 mod live;
-mod manifests;
-mod patroni;
+pub(crate) mod patroni;
 mod settings;
 mod standbys;
 
@@ -18,11 +17,11 @@ use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::View;
 use crate::databases::live::RealCluster;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::POSTGRESQL],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/global/pg_control", "*/archive_status"],
+    tool_outputs: Some(("patroni", "`patronictl list`, patroni.yml")),
     servers: &[System {
         lifecycle: Some(&live::PostgreSql),
         admission: Some(&live::PostgreSql),

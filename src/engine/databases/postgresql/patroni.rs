@@ -3,14 +3,14 @@
 use crate::cluster::{Knowledge, Otherwise, Unknown};
 use crate::model::topology::Role;
 
-pub(super) const NAME: &str = "Patroni";
+pub(crate) const NAME: &str = "Patroni";
 /// The setting that says how it manages the synchronous standbys.
-pub(super) const SETTING: &str = "patroni";
+pub(crate) const SETTING: &str = "patroni";
 /// The value that Patroni's defaults lead to, and with which a commit may be on one disk.
-pub(super) const LENIENT: &str = "synchronous_mode";
-pub(super) const STRICT: &str = "synchronous_mode_strict";
+pub(crate) const LENIENT: &str = "synchronous_mode";
+pub(crate) const STRICT: &str = "synchronous_mode_strict";
 
-pub(super) fn add_unknown_store(knowledge: &mut Knowledge) {
+pub(crate) fn add_unknown_store(knowledge: &mut Knowledge) {
     knowledge.unknowns.push(Unknown::new(
         "the etcd or Consul of Patroni outlives the nodes",
         "use --controllers N, or --node NAME:role=voter+controller",
@@ -19,7 +19,7 @@ pub(super) fn add_unknown_store(knowledge: &mut Knowledge) {
 }
 
 /// No rule knows members that can be promoted, but never confirm a commit.
-pub(super) fn add_unknown_candidates(knowledge: &mut Knowledge) {
+pub(crate) fn add_unknown_candidates(knowledge: &mut Knowledge) {
     let remedy = "the tags nosync, nostream and sync_priority are not counted, so describe the other members as TOML";
     knowledge.unknowns.push(
         Unknown::opaque("every standby can become the synchronous one", remedy)
@@ -27,7 +27,7 @@ pub(super) fn add_unknown_candidates(knowledge: &mut Knowledge) {
     );
 }
 
-pub(super) fn add_unknown_mode(knowledge: &mut Knowledge) {
+pub(crate) fn add_unknown_mode(knowledge: &mut Knowledge) {
     knowledge
         .settled_by(&[SETTING], "look for synchronous_mode_strict in `patronictl show-config`");
 }

@@ -2,8 +2,7 @@
 
 mod conf;
 mod files;
-mod live;
-mod manifests;
+pub(crate) mod live;
 mod settings;
 
 use super::HelperKind;
@@ -15,11 +14,11 @@ use super::{Compatible, Database, System, given};
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::View;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::REDIS],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
     data_files: &["*.rdb", "*.aof"],
+    tool_outputs: Some(("redis cluster", "`CLUSTER NODES`, `redis-cli --cluster check`")),
     servers: &[
         System {
             lifecycle: Some(&live::Redis),

@@ -2,20 +2,18 @@
 
 mod files;
 mod live;
-mod manifests;
 mod server;
 mod settings;
 
-pub(super) use self::manifests::{STARTS, ensemble_at, missing_client_port, sole_contact};
 use super::live::UnderLoad;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
 use super::{Database, System};
 use crate::support::time::SECOND;
 
-pub(super) const DATABASE: Database = Database {
+pub(crate) const DATABASE: Database = Database {
     settings: &[&settings::ZOOKEEPER],
     files: Some(&files::FORMAT),
-    manifests: Some(&manifests::MANIFESTS),
+    tool_outputs: None,
     data_files: &["*/version-2"],
     servers: &[System {
         lifecycle: Some(&live::ZooKeeper),

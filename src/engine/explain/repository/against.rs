@@ -3,9 +3,9 @@
 use super::findings::{Judged, named};
 use super::{Finding, Level, Lint, State, key};
 use crate::cluster::{Dataset, Deployment, Replication};
-use crate::databases::manifests::Cluster;
 use crate::explain::Answers;
 use crate::explain::change::HazardKind;
+use crate::manifests::Cluster;
 use crate::model::topology::Origin;
 
 /// The options of `--change` that lead from one dataset to another, each with the line of its new value.

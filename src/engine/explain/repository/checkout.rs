@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use rayon::prelude::*;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::databases::manifests::repository::{BYTES_MAX, extension, file_name};
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{self, Cluster, Input, Skip, code, native};
 use crate::explain::file;
+use crate::manifests::repository::{BYTES_MAX, extension, file_name};
+use crate::manifests::tree::Tree;
+use crate::manifests::{self, Cluster, Input, Skip, code, native};
 use crate::support::sort::StableSort as _;
 use crate::support::wording::some_of;
 

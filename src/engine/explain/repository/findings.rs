@@ -7,9 +7,9 @@ use rustc_hash::FxBuildHasher;
 
 use super::{Examined, Finding, Level, Lint, State, key};
 use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Replication, Risk, Source, Unknown};
-use crate::databases::manifests::{Cluster, split_place};
 use crate::databases::settings::System;
 use crate::explain::{Asked, Group, Options, Outcome, Requirement, Review, Severity, Unmet};
+use crate::manifests::{Cluster, split_place};
 use crate::model::topology::{Origin, Role, some_of};
 
 const NO_FIX: &str =

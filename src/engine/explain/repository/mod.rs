@@ -17,7 +17,7 @@ use serde::Serialize;
 pub use self::accepted::Accepted;
 pub use self::checkout::Checkout;
 use super::{Question, Requirements};
-use crate::databases::manifests::Skip;
+use crate::manifests::Skip;
 
 /// How much a finding counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -1,8 +1,8 @@
 //! The headline for the findings in a repository.
 
 use super::{Headline, Mark};
-use crate::databases::manifests::Skip;
 use crate::explain::{Finding, Gate, Level, Report, Requirement, State};
+use crate::manifests::Skip;
 use crate::support::wording::counted;
 
 impl Report {

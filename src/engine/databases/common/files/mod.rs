@@ -145,7 +145,7 @@ pub(crate) fn controllers_apart() -> Unknown {
 }
 
 fn expected() -> String {
-    let outputs = DATABASES.iter().filter_map(|database| database.manifests?.outputs);
+    let outputs = DATABASES.iter().filter_map(|database| database.tool_outputs);
     let all = formats().map(|format| (format.system, format.kinds)).chain(outputs);
     let mut kinds: Vec<String> = all.map(|(name, kinds)| format!("\n  {name}: {kinds}")).collect();
     kinds.sort();

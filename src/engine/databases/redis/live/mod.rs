@@ -10,7 +10,7 @@ mod merge;
 mod read_back;
 mod sentinel;
 mod server;
-pub(super) mod shards;
+pub(crate) mod shards;
 mod strings;
 mod watchers;
 mod wire;

@@ -12,7 +12,7 @@ use super::super::recognise::word;
 use super::engine::{Engine, Inspected, run, texts};
 use super::script::{SimpleCommand, commands};
 use crate::databases::live::{Existing, System, TestData};
-use crate::databases::manifests::server_of_image;
+use crate::manifests::server_of_image;
 
 /// Words that may stand before the program in a command of the shell.
 const WRAPPERS: [&str; 18] = [

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::super::recognise::{Container, is_about_roles, word};
 use crate::databases::live::System;
-pub(super) use crate::databases::manifests::storage::Lifetime;
+pub(super) use crate::manifests::storage::Lifetime;
 
 #[derive(Debug, Clone)]
 pub(super) struct Pod(pub(super) Json);

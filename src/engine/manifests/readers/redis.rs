@@ -3,17 +3,17 @@
 mod cluster;
 
 use crate::cluster::Deployment;
-use crate::databases::manifests::process::{Process, grouped, words};
-use crate::databases::manifests::repository::{Repository, closest, extension, file_name};
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, described};
+use crate::manifests::process::{Process, grouped, words};
+use crate::manifests::repository::{Repository, closest, extension, file_name};
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::redis::DATABASE,
     words: &["redis", "valkey", "myself,", "performing cluster check"],
     directories,
-    outputs: Some(("redis cluster", "`CLUSTER NODES`, `redis-cli --cluster check`")),
     clusters: |repository| {
         in_containers(repository).into_iter().chain(cluster::all(repository)).collect()
     },
@@ -281,9 +281,9 @@ fn nodes(members: &[&Redis<'_>]) -> Result<Vec<Node>, String> {
         ));
     }
     for member in members {
-        member.process.files_named(|name| {
-            extension(name) == "conf" || name == crate::databases::manifests::UNNAMED
-        })?;
+        member
+            .process
+            .files_named(|name| extension(name) == "conf" || name == crate::manifests::UNNAMED)?;
         let is_passive = member.after("replica-priority", 1).is("0");
         let role = if member.is_sentinel() {
             Role::Sentinel

@@ -2,15 +2,16 @@
 
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::files::is_unrecognised;
-use crate::databases::manifests::applications::Application;
-use crate::databases::manifests::process::{Process, grouped, host};
-use crate::databases::manifests::repository::{Repository, extension, nearest};
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, code, described, native};
+use crate::manifests::applications::Application;
+use crate::manifests::process::{Process, grouped, host};
+use crate::manifests::repository::{Repository, extension, nearest};
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, code, described, native};
 use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::mongodb::DATABASE,
     words: &["mongo", "rs.initiate", "defaultwriteconcern"],
     directories,
     clusters,

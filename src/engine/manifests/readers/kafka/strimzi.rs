@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::internal;
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
-use crate::databases::manifests::labels::{labels_of_operator, share_namespace};
-use crate::databases::manifests::pods::{Budget, HOST, Pods, REGION, standard};
-use crate::databases::manifests::repository::{Repository, closest, file_name};
-use crate::databases::manifests::risks::add_risks;
-use crate::databases::manifests::storage::Storage;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, fields};
+use crate::databases::kafka::internal;
+use crate::manifests::labels::{labels_of_operator, share_namespace};
+use crate::manifests::pods::{Budget, HOST, Pods, REGION, standard};
+use crate::manifests::repository::{Repository, closest, file_name};
+use crate::manifests::risks::add_risks;
+use crate::manifests::storage::Storage;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, fields};
 use crate::model::topology::{Node, Role};
 
 fn cluster_of(part: &Tree) -> Tree {

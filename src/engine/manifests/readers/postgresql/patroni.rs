@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::super::patroni::{
-    LENIENT, NAME, SETTING, STRICT, add_unknown_candidates, add_unknown_store,
-};
 use super::patronictl;
 use crate::cluster::{Deployment, Unknown};
-use crate::databases::etcd::members_at;
-use crate::databases::manifests::process::{Process, grouped, host};
-use crate::databases::manifests::repository::{Repository, extension, folder, nearest};
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, described, fields, yaml};
+use crate::databases::postgresql::patroni::{
+    LENIENT, NAME, SETTING, STRICT, add_unknown_candidates, add_unknown_store,
+};
+use crate::manifests::process::{Process, grouped, host};
+use crate::manifests::readers::etcd::members_at;
+use crate::manifests::repository::{Repository, extension, folder, nearest};
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, described, fields, yaml};
 use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const STANDBYS: &str = "synchronous_standby_names";

@@ -1,11 +1,11 @@
 //! The table of `patronictl list`.
 
-use super::super::patroni::{
-    LENIENT, SETTING, STRICT, add_unknown_candidates, add_unknown_mode, add_unknown_store,
-};
 use super::patroni::{STANDBYS, with_settings};
 use crate::cluster::{Deployment, Impairment, Source};
-use crate::databases::manifests::tree::Tree;
+use crate::databases::postgresql::patroni::{
+    LENIENT, SETTING, STRICT, add_unknown_candidates, add_unknown_mode, add_unknown_store,
+};
+use crate::manifests::tree::Tree;
 use crate::model::topology::{Node, Origin, Placement, ReplicaSet, Role};
 
 const ROLES: [&str; 6] = ["Leader", STANDBY_LEADER, "Sync Standby", QUORUM_STANDBY, "Replica", ""];

@@ -1,13 +1,14 @@
 //! etcd in containers. Its options and its variables mean the same in every image.
 
-use crate::databases::manifests::process::{Process, grouped};
-use crate::databases::manifests::repository::Repository;
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
+use crate::manifests::process::{Process, grouped};
+use crate::manifests::repository::Repository;
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::Node;
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::etcd::DATABASE,
     words: &["etcd"],
     directories,
     clusters,

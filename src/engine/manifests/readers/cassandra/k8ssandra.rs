@@ -1,10 +1,11 @@
 //! The clusters of K8ssandra, and the data centres of its cass-operator.
 
 use super::Found;
-use crate::databases::manifests::fields;
-use crate::databases::manifests::pods::{Budget, Pods, ZONE};
-use crate::databases::manifests::repository::Repository;
-use crate::databases::manifests::tree::Tree;
+use crate::databases::cassandra::yaml;
+use crate::manifests::fields;
+use crate::manifests::pods::{Budget, Pods, ZONE};
+use crate::manifests::repository::Repository;
+use crate::manifests::tree::Tree;
 use crate::model::topology::{Node, Origin};
 
 pub(super) fn clusters(repository: &Repository) -> Vec<Found<'_>> {
@@ -48,7 +49,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Found<'_>> {
         let files =
             files.map(|it| it.at("config.cassandraYaml").or(it.at("config.cassandra-yaml")));
         let matters = |(name, value): &(String, Tree)| {
-            name == "commitlog_sync" || super::super::yaml::assumption(name, value.text()).is_some()
+            name == "commitlog_sync" || yaml::assumption(name, value.text()).is_some()
         };
         let settings = files
             .flat_map(|file| file.entries().to_vec())

@@ -4,9 +4,9 @@
 
 use super::transactions;
 use crate::cluster::{Deployment, Otherwise, Unknown};
-use crate::databases::manifests::applications::Application;
-use crate::databases::manifests::code;
-use crate::databases::manifests::tree::Tree;
+use crate::manifests::applications::Application;
+use crate::manifests::code;
+use crate::manifests::tree::Tree;
 use crate::model::topology::Domain;
 use crate::support::wording::list;
 

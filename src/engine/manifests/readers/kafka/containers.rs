@@ -1,17 +1,17 @@
 //! Brokers and controllers in the images of Apache, Bitnami, Confluent and others, which take settings from variables.
 
-use super::super::internal;
-use super::super::properties::{
-    FACTOR, MINIMUM, OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM,
-};
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
-use crate::databases::manifests::process::{Process, grouped, host, words};
-use crate::databases::manifests::repository::{Repository, extension, nearest};
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::{Tree, last};
-use crate::databases::manifests::{Cluster, absent};
-use crate::databases::zookeeper::{self, ensemble_at, missing_client_port, sole_contact};
+use crate::databases::kafka::internal;
+use crate::databases::kafka::properties::{
+    FACTOR, MINIMUM, OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM,
+};
+use crate::manifests::process::{Process, grouped, host, words};
+use crate::manifests::readers::zookeeper::{self, ensemble_at, missing_client_port, sole_contact};
+use crate::manifests::repository::{Repository, extension, nearest};
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::{Tree, last};
+use crate::manifests::{Cluster, absent};
 use crate::model::topology::{Node, Role};
 use crate::support::sort::StableSort as _;
 

@@ -4,21 +4,23 @@ mod clients;
 mod k8ssandra;
 mod transactions;
 
-use super::logins::KEYSPACE;
 use crate::cluster::{Deployment, Otherwise, Source, Unknown};
+use crate::databases::cassandra::logins::{self, KEYSPACE};
+use crate::databases::cassandra::{cql, files};
 use crate::databases::files::file::File;
-use crate::databases::manifests::pods::Pods;
-use crate::databases::manifests::process::{Process, grouped, host};
-use crate::databases::manifests::repository::{Repository, extension, folder, nearest};
-use crate::databases::manifests::risks::add_risks;
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, native};
+use crate::manifests::pods::Pods;
+use crate::manifests::process::{Process, grouped, host};
+use crate::manifests::repository::{Repository, extension, folder, nearest};
+use crate::manifests::risks::add_risks;
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, native};
 use crate::model::topology::{Node, Origin};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::cassandra::DATABASE,
     words: &["cassandra", "k8ssandra", "scylla", "datastax", "keyspace"],
-    fields: include_str!("manifests/fields.toml"),
+    fields: include_str!("cassandra/fields.toml"),
     directories,
     clusters,
     is_of_client: |name, _| clients::is_of_client(name),
@@ -94,7 +96,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     let is_schema = |(path, text): &(&str, &str)| {
         extension(path) == "cql"
             || repository.is_listed
-                && text.lines().any(super::cql::is_keyspace)
+                && text.lines().any(cql::is_keyspace)
                 && !text.contains("image:")
     };
     for (path, text) in repository.texts().filter(is_schema) {
@@ -115,7 +117,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
                 add_risks(it, &found.pods);
                 let auth = found.place.at("spec.auth");
                 if found.place.get("kind").is("K8ssandraCluster") && !auth.is("false") {
-                    super::logins::add_of_operator(it, auth.or(found.place.clone()).origin());
+                    logins::add_of_operator(it, auth.or(found.place.clone()).origin());
                 }
                 it.knowledge.fixes.extend([
                     ("one-machine", "remove softPodAntiAffinity or allowMultipleNodesPerWorker"),
@@ -172,7 +174,7 @@ fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
     let files: Vec<File<'_>> =
         files.iter().zip(&texts).map(|(file, text)| File::new(&file.path, text)).collect();
     let mut deployment =
-        super::files::on_nodes(&files, nodes).map_err(|error| native::without_quote(&error))?;
+        files::on_nodes(&files, nodes).map_err(|error| native::without_quote(&error))?;
     deployment.knowledge.source = Source::Configuration;
     deployment
         .knowledge

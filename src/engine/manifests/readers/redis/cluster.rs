@@ -1,11 +1,11 @@
 //! Redis Cluster in the output of `CLUSTER NODES` and of `redis-cli --cluster check`.
 
-use super::super::live::shards;
 use crate::cluster::view::{Peer, View};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
-use crate::databases::manifests::repository::Repository;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, described};
+use crate::databases::redis::live::shards;
+use crate::manifests::repository::Repository;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, described};
 use crate::model::topology::NodeOrigins;
 
 const CHECK: &str = ">>> Performing Cluster Check";

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::super::internal;
-use super::super::properties::{
-    FACTOR, MINIMUM, OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM, UNCLEAN,
-};
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
-use crate::databases::manifests::repository::{Repository, folder, nearest};
-use crate::databases::manifests::terraform::Resource;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, fields};
+use crate::databases::kafka::internal;
+use crate::databases::kafka::properties::{
+    FACTOR, MINIMUM, OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM, UNCLEAN,
+};
+use crate::manifests::repository::{Repository, folder, nearest};
+use crate::manifests::terraform::Resource;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, fields};
 use crate::model::topology::Node;
 
 /// The module that stands for `aws_msk_cluster` and its configuration.

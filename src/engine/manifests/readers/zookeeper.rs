@@ -3,14 +3,15 @@
 use std::net::IpAddr;
 
 use crate::cluster::Unknown;
-use crate::databases::manifests::process::{Process, grouped, host};
-use crate::databases::manifests::repository::{Repository, closest, folder};
-use crate::databases::manifests::storage::Directory;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
+use crate::manifests::process::{Process, grouped, host};
+use crate::manifests::repository::{Repository, closest, folder};
+use crate::manifests::storage::Directory;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::{Node, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::zookeeper::DATABASE,
     words: &["zookeeper", "zoo_servers", ":2888"],
     directories,
     clusters,

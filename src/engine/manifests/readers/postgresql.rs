@@ -4,19 +4,21 @@ mod patroni;
 mod patronictl;
 
 use crate::cluster::{Dataset, Deployment};
-use crate::databases::manifests::labels::labels_of_operator;
-use crate::databases::manifests::pods::{Budget, Pods};
-use crate::databases::manifests::repository::Repository;
-use crate::databases::manifests::risks::add_risks;
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, described, fields};
+use crate::databases::postgresql::files::OPERATOR;
+use crate::databases::postgresql::patroni::{LENIENT, SETTING};
+use crate::manifests::labels::labels_of_operator;
+use crate::manifests::pods::{Budget, Pods};
+use crate::manifests::repository::Repository;
+use crate::manifests::risks::add_risks;
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, described, fields};
 use crate::model::topology::{Node, Origin};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::postgresql::DATABASE,
     words: &["postgres", "patroni", "spilo", "synchronous_mode", "+ cluster:", "lag in mb"],
-    fields: include_str!("manifests/fields.toml"),
+    fields: include_str!("postgresql/fields.toml"),
     directories: patroni::directories,
-    outputs: Some(("patroni", "`patronictl list`, patroni.yml")),
     clusters,
     logins: &[
         ["PATRONI_SUPERUSER_PASSWORD", "PATRONI_SUPERUSER_USERNAME", "postgres"],
@@ -25,7 +27,6 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     ..Manifests::BASE
 };
 
-pub(super) const OPERATOR: &str = "CloudNativePG";
 const COPY: &str =
     "this is a copy of another cluster, and takes no writes; expected the cluster that it follows";
 
@@ -46,7 +47,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         .processes
         .iter()
         .filter(|it| it.variables.iter().any(|(name, _)| replicates(name)));
-    for servers in crate::databases::manifests::process::grouped(others, |_| String::new()) {
+    for servers in crate::manifests::process::grouped(others, |_| String::new()) {
         let why = servers[0].place.wrong("this replication of PostgreSQL is not read; expected Patroni, CloudNativePG, or postgresql.conf");
         all.push(Cluster::of_processes(repository, &servers, Err(why)));
     }
@@ -94,11 +95,7 @@ fn cloud_native(repository: &Repository, resource: &Tree) -> Result<Deployment, 
     let list = if standbys == 0 { "''".to_owned() } else { format!("{method} {standbys}") };
     dataset.set("synchronous_standby_names", list, number.origin());
     if yields && standbys > 0 {
-        dataset.set(
-            super::patroni::SETTING,
-            super::patroni::LENIENT,
-            synchronous.get("dataDurability").or(number).origin(),
-        );
+        dataset.set(SETTING, LENIENT, synchronous.get("dataDurability").or(number).origin());
     }
     dataset.set_origin("no-failover", Origin::VendorDefault);
     if synchronous.get("failoverQuorum").is("true") {

@@ -1,10 +1,10 @@
 //! The topics and the `acks` that only scripts and source files show.
 
-use super::super::properties::{MINIMUM, SETTINGS};
 use super::{DEFAULTS, NO_TOPIC};
 use crate::cluster::{Deployment, Replication};
-use crate::databases::manifests::code::{letters, may_set};
-use crate::databases::manifests::tree::Tree;
+use crate::databases::kafka::properties::{MINIMUM, SETTINGS};
+use crate::manifests::code::{letters, may_set};
+use crate::manifests::tree::Tree;
 use crate::model::topology::Origin;
 
 /// The value of `acks` in a line, unless it waits for all replicas.

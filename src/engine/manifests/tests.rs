@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use super::*;
 
 const FILES: [(&str, &str); 4] = [
-    ("cluster.yaml", include_str!("../../../../../examples/repository/main/kafka/cluster.yaml")),
+    ("cluster.yaml", include_str!("../../../examples/repository/main/kafka/cluster.yaml")),
     (
         "compose.yaml",
         "services:\n  a: &a\n    image: zookeeper\n    environment:\n      ZOO_SERVERS: server.1=a:1:2 server.2=b:1:2\n      X: ${Y:-z}\n  b:\n    <<: *a\n",

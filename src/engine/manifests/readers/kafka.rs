@@ -5,21 +5,22 @@ mod containers;
 mod strimzi;
 mod terraform;
 
-use super::internal;
-use super::properties::{
+use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
+use crate::databases::kafka::internal;
+use crate::databases::kafka::properties::{
     ACKS, FACTOR, FLUSH, MINIMUM, OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR,
     TRANSACTIONS_MINIMUM, UNCLEAN,
 };
-use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
-use crate::databases::manifests::applications::Application;
-use crate::databases::manifests::tree::{Tree, last};
-use crate::databases::manifests::{Manifests, described};
+use crate::manifests::applications::Application;
+use crate::manifests::tree::{Tree, last};
+use crate::manifests::{Manifests, described};
 use crate::model::topology::{Node, Origin, Placement, Spread};
 use crate::support::sort::StableSort as _;
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::kafka::DATABASE,
     words: &["kafka", "msk", "bootstrap.servers"],
-    fields: include_str!("manifests/fields.toml"),
+    fields: include_str!("kafka/fields.toml"),
     directories: containers::directories,
     clusters: |repository| {
         let of_strimzi = strimzi::clusters(repository).into_iter();

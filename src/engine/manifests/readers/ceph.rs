@@ -5,18 +5,15 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Source, Unknown};
-use crate::databases::manifests::repository::{Repository, folder};
-use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, described};
+use crate::manifests::repository::{Repository, folder};
+use crate::manifests::tree::Tree;
+use crate::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
+    database: &crate::databases::ceph::DATABASE,
     words: &["min_size", "pri-aff", "rule_id"],
 
-    outputs: Some((
-        "ceph",
-        "`ceph osd pool ls detail`, `ceph osd tree` and `ceph osd crush rule dump`",
-    )),
     clusters,
     ..Manifests::BASE
 };

@@ -1,6 +1,6 @@
 //! The fields of each kind of resource that Quorate understands. Any other field is an unknown.
 //!
-//! The tables are in the files `fields.toml`, here and in the folders of the databases. `tests/schemas` compares them with the
+//! The tables are in the files `fields.toml`, here and in the folders of the readers. `tests/schemas` compares them with the
 //! vendors' schemas.
 
 use std::collections::BTreeMap;

@@ -1,9 +1,9 @@
 //! Lightweight transactions in a repository. They have a level of their own, and are only safe on rows without plain writes.
 
 use crate::cluster::{Deployment, Otherwise, Unknown};
-use crate::databases::manifests::applications::Application;
-use crate::databases::manifests::code;
-use crate::databases::manifests::tree::Tree;
+use crate::manifests::applications::Application;
+use crate::manifests::code;
+use crate::manifests::tree::Tree;
 
 const KEY_OF_LEVEL: &str = "serial-level";
 const KEY_OF_MIX: &str = "mixed-transactions";

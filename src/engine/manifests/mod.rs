@@ -1,7 +1,7 @@
 //! Finds clusters in what people keep in git: Compose files, resources of Kubernetes, Terraform, and the settings of clients.
 //!
 //! A [`Repository`] parses the files once, and has the vendors' programs render overlays and charts.
-//! Each database then picks its own from there, with its [`Manifests`].
+//! Each of the [`readers`] then picks the clusters of its database from there.
 
 pub(crate) mod applications;
 pub(crate) mod code;
@@ -13,6 +13,7 @@ pub(crate) mod labels;
 pub(crate) mod native;
 pub(crate) mod pods;
 pub mod process;
+mod readers;
 mod render;
 pub mod repository;
 pub(crate) mod risks;
@@ -42,7 +43,7 @@ pub(crate) use self::signs::server_of_image;
 use self::storage::{Directory, Storage};
 use self::tree::Tree;
 use crate::cluster::{Dataset, Deployment, Otherwise, Platform, Risk, RiskKind, Source, Unknown};
-use crate::databases::{DATABASES, files};
+use crate::databases::{Database, files};
 use crate::model::topology::{Node, Origin};
 use crate::support::sort::StableSort as _;
 
@@ -57,14 +58,13 @@ pub(crate) type Store<'a> = (Vec<&'a Process>, Result<Vec<Node>, String>);
 
 /// How a database is found in a repository.
 pub(crate) struct Manifests {
+    pub(crate) database: &'static Database,
     /// Words in lower case. Each file that concerns the database has one, or its path does.
     pub(crate) words: &'static [&'static str],
     /// The tables of [`fields`] for the resources that `clusters` reads, as TOML.
     pub(crate) fields: &'static str,
     /// Where a process keeps its data and its log; `None` unless it is a server of this database.
     pub(crate) directories: fn(&Process) -> Option<Vec<Directory>>,
-    /// A product and the output of its tools that `clusters` reads, for a user who gave something else.
-    pub(crate) outputs: Option<(&'static str, &'static str)>,
     pub(crate) clusters: fn(&Repository) -> Vec<Cluster>,
     /// The variables with which its images create a login: that of the password, that of the user, and the default user.
     pub(crate) logins: &'static [[&'static str; 3]],
@@ -84,10 +84,10 @@ pub(crate) struct Manifests {
 
 impl Manifests {
     pub(crate) const BASE: Self = Self {
+        database: &Database::BASE,
         words: &[],
         fields: "",
         directories: |_| None,
-        outputs: None,
         logins: &[],
         clusters: |_| Vec::new(),
         is_of_client: |_, _| false,
@@ -100,7 +100,7 @@ impl Manifests {
 }
 
 fn all() -> impl Iterator<Item = &'static Manifests> {
-    DATABASES.iter().filter_map(|database| database.manifests)
+    readers::ALL.into_iter()
 }
 
 fn names_database(lower: &str) -> bool {
@@ -506,11 +506,10 @@ fn add_clients(
     clients: &[&Setting],
     code: &[(&[&str], Tree)],
 ) {
-    for (database, manifests) in
-        DATABASES.iter().filter_map(|database| Some((database, database.manifests?)))
-    {
-        let is_own =
-            |it: &Deployment| database.settings.iter().any(|system| system.name == it.system);
+    for manifests in all() {
+        let is_own = |deployment: &Deployment| {
+            manifests.database.settings.iter().any(|system| system.name == deployment.system)
+        };
         let own: Vec<usize> = (0..clusters.len())
             .filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own))
             .collect();
