@@ -200,3 +200,22 @@ fn fail_fast_only_ends_a_campaign_that_fails() {
     assert!(text.contains("--fail-fast has ended it") && text.contains("-shrunk.toml"), "{text}");
     assert!(shell.quorate("torture --runs 3 --fail-fast").ends(0).out.contains("in 3 runs"));
 }
+
+#[test]
+fn a_screen_says_its_reason_and_its_anomalies_once() {
+    let shell = Shell::new();
+    for seed in 1..=3 {
+        let text = on_screen(&shell, &format!("run kafka --acks 1 --ops 3000 --seed {seed}"));
+        assert!(text.matches("new-old-inversion").count() <= 2, "{text}");
+        assert!(!text.contains("\nfound        new-old-inversion"), "{text}");
+    }
+    let text = on_screen(&shell, "explain -n 5 -r 2 -w 3 --consistency linearizable");
+    assert!(text.contains("\nalso missed  it guarantees no consistency"), "{text}");
+    assert!(!text.contains("\nmissed "), "{text}");
+}
+
+#[test]
+fn reads_from_a_secondary_are_blamed_on_its_lag() {
+    let call = "explain mongodb --w majority --set readPreference=secondary";
+    assert!(on_screen(&Shell::new(), call).contains("a replica that lags"));
+}

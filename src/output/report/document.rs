@@ -12,6 +12,7 @@ use super::ci::{Name, TestCase, suite};
 use super::layout::{items, wrap};
 use super::{Rank, Screen};
 
+const FOUND: &str = "found";
 const FAILURES: &str = "failures";
 
 #[derive(Debug, Clone, Copy)]
@@ -42,13 +43,15 @@ impl<'d> Document<'d> {
         let (Caveats { found, failures, not_tested, assumes }, body) =
             (self.caveats, unwrapped(self.body));
         let mut entries = Vec::new();
-        for (label, texts) in [
-            ("found", found),
-            (FAILURES, failures),
-            ("not tested", not_tested),
-            ("assumes", assumes),
-        ] {
-            let missing = texts.iter().filter(|text| !body.contains(&unwrapped(text)));
+        for (label, texts) in
+            [(FOUND, found), (FAILURES, failures), ("not tested", not_tested), ("assumes", assumes)]
+        {
+            // A body lists the anomalies in an order of its own.
+            let is_stated = |text: &String| match label {
+                FOUND => text.split(", ").all(|name| body.contains(name)),
+                _ => body.contains(&unwrapped(text)),
+            };
+            let missing = texts.iter().filter(|text| !is_stated(text));
             entries.push((label, missing.map(|text| fit_line(text)).collect::<Vec<_>>()));
         }
         entries.retain(|(_, texts)| !texts.is_empty());

@@ -300,6 +300,10 @@ fn uncommitted(config: &Configuration, source: &'static str) -> Promise {
             "One node has a write before the others, so a later read from another node may return \
              the previous value.",
         )
+    } else if config.reads == Reads::AnyUncommitted && !has_all {
+        let reason = "A read may go to a replica that lags, and then misses writes that were \
+                      acknowledged. A value that it returns may also be rolled back.";
+        (Condition::Eventual, reason)
     } else {
         let condition = if has_all { Condition::WeaklyRegular } else { Condition::Eventual };
         (

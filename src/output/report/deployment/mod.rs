@@ -19,7 +19,7 @@ use quorate_engine::runs::judge::gate::{self, assuming};
 use quorate_engine::support::wording::capitalised;
 pub use steps::steps_text;
 
-use super::{Required, Screen, counted};
+use super::{Rank, Required, Screen, counted};
 
 /// So many groups of datasets are described in full, unless all details are asked for.
 const GROUPS_IN_FULL: usize = 1;
@@ -154,18 +154,26 @@ impl Explained<'_> {
         required.lines(&|kind| marks.get(kind))
     }
 
+    /// Why requirements are missed, if the headline cannot say all of it.
+    fn missed(&self) -> Option<Block> {
+        const MISSES_MAX: usize = 8;
+        let mut misses = self.answers.misses(self.review);
+        if misses.len() <= 1 {
+            return None;
+        }
+        if !self.is_detailed && misses.len() > MISSES_MAX {
+            let more = misses.split_off(MISSES_MAX).len();
+            misses.push(format!("and {more} more"));
+        }
+        // The headline has the first reason, unless it is about a runbook.
+        let others = Block::entry("also missed", misses[1..].to_vec());
+        let all = Block::entry("missed", misses);
+        Some(if self.has_runbook { all } else { all.or_shorter(Rank::Detail, others) })
+    }
+
     fn blocks(&self) -> Vec<Block> {
         let mut blocks = vec![Block::entry("required", self.requirements())];
-        let mut misses = self.answers.misses(self.review);
-        if misses.len() > 1 {
-            let more = misses
-                .split_off(if self.is_detailed { misses.len() } else { misses.len().min(8) })
-                .len();
-            blocks.push(Block::entry(
-                "missed",
-                misses.into_iter().chain((more > 0).then(|| format!("and {more} more"))),
-            ));
-        }
+        blocks.extend(self.missed());
         blocks.push(Block::List("fix", self.fixes.clone()));
         blocks.push(Block::entry(
             "invalid",
