@@ -249,7 +249,7 @@ impl TortureArgs {
         if missing.is_some() {
             let longer = self
                 .time
-                .filter(|_| tally.trials == 0)
+                .filter(|_| tally.trials <= 1)
                 .map(|time| line.with("time-limit", format!("{}s", (time / SECOND * 5).max(120))));
             let purpose = if can_continue {
                 "This continues the campaign"
@@ -395,14 +395,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         unsaved.note(store.end());
     }
 
-    let missing = stored.lost().or_else(|| {
-        let why = store.manifest().missing_runs(&tally, stop)?;
-        Some(if stop.is_none() && args.ends_at(&tally) {
-            "--fail-fast has ended it".to_owned()
-        } else {
-            why
-        })
-    });
+    let missing = stored.lost().or_else(|| trials.missing(&store, &stored, &tally, stop));
     let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));
     about.seconds += begun.elapsed().as_secs_f64();
     unsaved.note(about.save(&dir));
@@ -509,6 +502,25 @@ impl Trials<'_> {
     /// When shrinking and identifying end. The rest of the overrun is for stopping them, and for the reports.
     fn last_deadline(&self) -> Option<Instant> {
         self.time_limit().map(|time| self.begun + time + (time / 10).max(OVERRUN_MIN) / 2)
+    }
+
+    /// Why the campaign has fewer runs than it needs.
+    fn missing(
+        &self,
+        store: &CampaignStore,
+        stored: &StoredRows,
+        tally: &Tally,
+        stop: Option<Stop>,
+    ) -> Option<String> {
+        match store.manifest().missing_runs(tally, stop) {
+            Some(_) if stop.is_none() && self.args.ends_at(tally) => {
+                Some("--fail-fast has ended it".to_owned())
+            }
+            None if self.real.is_some() && self.args.runs.is_none() && stop.is_some() => {
+                torture::live::only_probed(store, self.plan, &stored.rows)
+            }
+            why => why,
+        }
     }
 
     /// When a campaign with a failure turns to shrinking it. One that owes a number of runs does these first.

@@ -136,3 +136,15 @@ fn an_audit_says_what_it_did_and_what_it_could_not_do() {
         });
     }
 }
+
+#[test]
+fn a_night_whose_only_run_is_its_probe_is_no_pass() {
+    if !is_possible() {
+        return;
+    }
+    let shell = copy_of("tests/live/flawed");
+    let called = shell.quorate("torture raft.toml --time-limit 90s --duration 5m --jobs 1").ends(2);
+    let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains("no run with random faults has ended"), "{called:#?}");
+    assert!(text.contains("did not end in time: torture/runs/2"), "{called:#?}");
+}

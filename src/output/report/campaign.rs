@@ -205,12 +205,12 @@ pub fn scope_screen(workload: &RunSpec, version: Option<&str>, scope: &Scope) ->
     let expected = if expects_more { "linearizability, and the guarantee of " } else { "" };
     entry(screen.part(), "checked", &format!("{expected}{}", guarantees.join(", ")));
     entry(screen.optional(Rank::Important), "audited", &counted(scope.audited, "run"));
-    if scope.cut_off > 0 {
-        entry(
-            screen.optional(Rank::Important),
-            "not counted",
-            &format!("{} that did not end in time", counted(scope.cut_off, "run")),
-        );
+    if let [first, others @ ..] = &scope.cut_off[..] {
+        let runs = format!("{} that did not end in time", counted(others.len() as u64 + 1, "run"));
+        let example = if others.is_empty() { ":" } else { ", such as" };
+        entry(screen.part(), "not counted", &format!("{runs}{example} {}", first.display()));
+        entry(screen.shorter(Rank::Helpful), "not counted", &runs);
+        screen.shorter(Rank::Important);
     }
     let used: Vec<String> = scope
         .offered

@@ -70,7 +70,10 @@ impl CaveatsOfRuns {
                 continue;
             }
             for (line, Alike { runs, seed, .. }) in all.iter().take(LINES_MAX) {
-                lines.push(format!("in {runs} of {} runs, such as seed {seed}: {line}", self.runs));
+                // The numbers in a line are those of this one run.
+                let has_numbers = **line != without_numbers(line);
+                let example = if has_numbers && *runs > 1 { "; in seed" } else { ", such as seed" };
+                lines.push(format!("in {runs} of {} runs{example} {seed}: {line}", self.runs));
             }
             if let rest @ 1.. = all.len().saturating_sub(LINES_MAX) {
                 lines.push(format!("and {}", counted(rest as u64, "rarer kind")));

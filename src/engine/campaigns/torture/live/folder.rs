@@ -17,6 +17,7 @@ use crate::model::nemesis::{FaultSchedule, Occurrence, Recording, recorded};
 use crate::runs::store::{RunDir, replace, workload_file};
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
+use crate::runs::judge::Judgement;
 use crate::workloads::RunSpec;
 use crate::worlds::live::MERGED_LOG;
 use crate::worlds::servers::{Servers, Setup};
@@ -72,6 +73,7 @@ pub(super) fn fill(
         first_write,
         failed_at,
         findings,
+        is_weaker_by_design: run.row.judgement.as_deref() == Some(Judgement::WeakerByDesign.name()),
         lost_keys: affected.lost_keys,
         setups,
         left_out,

@@ -64,6 +64,8 @@ pub(super) struct Issue<'a> {
     pub(super) replicas: ReplicaComparison,
     pub(super) timeline: Timeline,
     pub(super) findings: Vec<&'a str>,
+    /// Whether the history keeps the guarantee of its settings, and only breaks a stronger one.
+    pub(super) is_weaker_by_design: bool,
     pub(super) lost_keys: u64,
     /// When the first affected write was acknowledged.
     pub(super) first_write: Option<Nanos>,
@@ -397,7 +399,7 @@ pub(super) fn with_reproduction(
     text += &match repeats {
         Some(repeats) => capitalised(&format!("{repeats}.\n")),
         None => {
-            "The campaign that found it has not repeated it, so it is not known how often it comes back.\n"
+            "The campaign has not run these faults again, so it is not known how often they bring the finding back.\n"
                 .to_owned()
         }
     };

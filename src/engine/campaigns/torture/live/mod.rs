@@ -43,6 +43,7 @@ pub(crate) use machine::faults_asked_for;
 pub use machine::{Impossible, impossible_faults, leave_out_impossible_faults};
 pub use near::NearMisses;
 pub(crate) use offered::strongest_variant;
+pub use probe::only_probed;
 pub use scope::Scope;
 pub use shrink::Repeats;
 pub use trials::Limits;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::machine::Machine;
-use super::offered;
+use super::{offered, read_variant};
 use super::stage::Stage;
-use crate::campaigns::torture::Plan;
+use crate::campaigns::torture::{AssessedRow, CampaignStore, Plan};
 use crate::cluster::spec::Observed;
 use crate::model::generator::Mix;
 use crate::model::nemesis::{FaultKind, Targets};
@@ -39,6 +39,22 @@ pub(super) fn budget(plan: &Plan, base: &RunSpec, deadline: Option<Instant>) -> 
         end.saturating_duration_since(Instant::now()).as_nanos() as Nanos / 2 / workloads
     });
     of_other_runs.into_iter().chain(of_limit).min().unwrap_or(Nanos::MAX)
+}
+
+/// Why a campaign with only a time limit is incomplete, if a workload has had no run besides its probe.
+pub fn only_probed(store: &CampaignStore, plan: &Plan, rows: &[AssessedRow]) -> Option<String> {
+    for (place, workload) in plan.workloads.iter().enumerate() {
+        let mut own = rows.iter().map(|assessed| &assessed.row).filter(|row| row.workload == place);
+        if let (Some(only), None) = (own.next(), own.next())
+            && read_variant(store, only.seed).is_ok_and(|variant| variant.is_probe())
+        {
+            return Some(format!(
+                "time limit reached after the probe of {}; no run with random faults has ended, so raise --time-limit",
+                workload.name
+            ));
+        }
+    }
+    None
 }
 
 pub(super) fn applies(base: &RunSpec) -> bool {

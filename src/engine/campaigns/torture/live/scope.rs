@@ -1,6 +1,7 @@
 //! What the runs of a campaign have tested, where each run draws its own guarantee and faults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::corpus::Schedules;
 use super::{offered, read_variant};
@@ -14,8 +15,8 @@ pub struct Scope {
     pub by_guarantee: BTreeMap<Condition, u64>,
     /// The runs without a finding that ended with an audit.
     pub audited: u64,
-    /// The runs that have begun, but have no result.
-    pub cut_off: u64,
+    /// The folders of the runs that have begun, but have no result.
+    pub cut_off: Vec<PathBuf>,
     /// Whether no conclusive run had the experiments of a probe, although they apply.
     pub lacks_probe: bool,
     /// By the further operations, and the values of settings, that the server of the user has.
@@ -40,9 +41,14 @@ impl Scope {
             }
         }
         let folders = std::fs::read_dir(store.file("runs")).into_iter().flatten().flatten();
-        let begun =
-            folders.filter(|folder| folder.file_name().to_string_lossy().parse::<u64>().is_ok());
-        scope.cut_off = begun.count().saturating_sub(rows.len()) as u64;
+        let ended: BTreeSet<u64> = rows.iter().map(|row| row.seed.0).collect();
+        for folder in folders {
+            let seed = folder.file_name().to_string_lossy().parse::<u64>();
+            if seed.is_ok_and(|seed| !ended.contains(&seed)) {
+                scope.cut_off.push(folder.path());
+            }
+        }
+        scope.cut_off.sort();
         let mut schedules = Schedules::read(&store.file("")).ok()?;
         let seen = &schedules.of(&base.name).seen;
         Some(Self { logged: (seen.templates.len() as u64, seen.sequences.len() as u64), ..scope })

@@ -117,6 +117,8 @@ pub(super) struct Comparison {
     is_suspected_anew: bool,
     /// The replicas that lag, with the prompt rounds since they last changed.
     lagging: BTreeMap<NodeId, Repeated<Replica>>,
+    /// The replicas that have changed while they lagged.
+    moving: NodeSet,
 }
 
 impl Comparison {
@@ -130,6 +132,7 @@ impl Comparison {
             suspected: None,
             is_suspected_anew: false,
             lagging: BTreeMap::new(),
+            moving: NodeSet::default(),
         }
     }
 
@@ -177,8 +180,11 @@ impl Comparison {
         let is_late = (self.rounds > CONFIRMATIONS || is_slow)
             && self.late_rounds > if self.suspected.is_some() { CONFIRMATIONS } else { 0 };
         (is_late && !may_be_stuck).then(|| {
-            let (node, why) =
+            let (node, mut why) =
                 unsettled.unwrap_or((round.replicas[0].0, "its data keeps changing".to_owned()));
+            if self.moving.contains(node) && self.lagging.contains_key(&node) {
+                why += ", but has moved meanwhile, so a higher restart_timeout may settle it";
+            }
             ReplicaComparison::Unsettled { node, why, waited: now - self.begun }
         })
     }
@@ -201,6 +207,9 @@ impl Comparison {
         let mut before = std::mem::take(&mut self.lagging);
         for (node, replica) in round.read() {
             if self.must_catch_up.contains(node) && round.lags(replica) {
+                if before.get(&node).is_some_and(|lag| lag.seen != *replica) {
+                    self.moving.insert(node);
+                }
                 let same = before.remove(&node).filter(|lag| lag.seen == *replica);
                 let mut lag = same.unwrap_or_else(|| Repeated {
                     seen: replica.clone(),
@@ -290,10 +299,11 @@ mod tests {
         for seed in 0..300 {
             let quick = (1 + seed) * SECOND / 1000;
             assert!(matches!(compare(seed, quick, quick, 0), Equal(2)));
-            assert!(
-                matches!(compare(seed, 100 * quick, quick, 0), Equal(2) | Unsettled { .. }),
-                "{seed}"
-            );
+            match compare(seed, 100 * quick, quick, 0) {
+                Equal(2) => {}
+                Unsettled { why, .. } => assert!(why.contains("has moved"), "{seed}: {why}"),
+                other => panic!("{seed}: {other:?}"),
+            }
             assert!(matches!(
                 compare(seed, Nanos::MAX, PROMPT + quick, 0),
                 Unsettled { node: 1, .. }

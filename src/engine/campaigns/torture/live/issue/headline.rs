@@ -110,11 +110,24 @@ impl Issue<'_> {
             other => other == Expectation::Promise,
         };
         if !is_promised {
-            sentences.push(format!(
-                "The test asked for `{}`, which may be more than the system promises.",
-                self.workload.expect
-            ));
+            let expected = &self.workload.expect;
+            sentences.push(if self.is_allowed() {
+                format!(
+                    "The test asked for `{expected}`, but these settings allow what happened. **It is no bug, so do not file this text.**"
+                )
+            } else {
+                format!("The test asked for `{expected}`, which may be more than the system promises.")
+            });
         }
         writeln!(f, "## What was expected\n\n{}\n", sentences.join("\n"))
+    }
+
+    /// Whether all findings are anomalies of reads that the settings allow.
+    fn is_allowed(&self) -> bool {
+        let anomalies = [Anomaly::VersionOrder, Anomaly::LostWrite].map(Anomaly::name);
+        let is_damage = |finding: &&str| {
+            [NODE_FAILURE, DIVERGED, STUCK, REPORTED].contains(finding) || anomalies.contains(finding)
+        };
+        self.is_weaker_by_design && !self.findings.iter().any(is_damage)
     }
 }
