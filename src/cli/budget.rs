@@ -25,7 +25,7 @@ pub(super) struct BudgetArgs {
 impl BudgetArgs {
     /// The budget of a check that can be cancelled, with no more memory than searches can allocate.
     pub(super) fn within(&self, cancel: Cancel) -> Budget {
-        let room = Memory::now().room_at_once().unwrap_or(u64::MAX);
+        let room = Memory::room_at_once_now().unwrap_or(u64::MAX);
         Budget { cancel, bytes: self.budget.bytes.min(room), ..self.budget }
     }
 

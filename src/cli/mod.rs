@@ -27,6 +27,7 @@ mod interrupt;
 mod latencies;
 mod live;
 mod locate;
+mod log;
 #[cfg(test)]
 mod matrix;
 mod measure;
@@ -81,8 +82,6 @@ use quorate_engine::runs::judge::Headline;
 use quorate_engine::support::{escape, version};
 use quorate_output::report::set_columns;
 use serde::Serialize;
-use tracing::Level;
-use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 
 use self::names::find_named;
@@ -222,7 +221,7 @@ pub fn main() -> ExitCode {
     }
     // A translation may warn before the options of the log are known.
     let matches =
-        tracing::subscriber::with_default(log_on_stderr(0), || grammar::parse(&arguments));
+        tracing::subscriber::with_default(log::Log::new(0), || grammar::parse(&arguments));
     let parsed = matches.and_then(|matches| {
         let cli = Cli::from_arg_matches(&matches)?;
         Ok((cli, matches))
@@ -237,8 +236,8 @@ pub fn main() -> ExitCode {
         }
     };
     match &cli.command {
-        Command::Node(_) => log_of_a_node(cli.verbose),
-        _ => log_on_stderr(cli.verbose).init(),
+        Command::Node(_) => log::of_a_node(cli.verbose),
+        _ => log::Log::new(cli.verbose).init(),
     }
     // Nothing uses the captured values after a panic.
     let run = AssertUnwindSafe(|| run_command(cli.command, &matches));
@@ -306,28 +305,6 @@ fn despite_closed_pipe(written: io::Result<()>) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         other => other,
     }
-}
-
-fn log_on_stderr(verbose: u8) -> impl tracing::Subscriber + Send + Sync {
-    let shown = match verbose {
-        0 => Targets::new().with_default(Level::WARN),
-        1 => Targets::new().with_target("quorate", Level::INFO),
-        _ => Targets::new().with_target("quorate", Level::DEBUG),
-    };
-    let log = tracing_subscriber::fmt::layer()
-        .with_writer(|| terminal::Log)
-        .without_time()
-        .with_target(verbose > 0);
-    tracing_subscriber::registry().with(log.with_filter(shown))
-}
-
-/// Logs with timestamps and without colours, since the standard error of a node is its log file.
-fn log_of_a_node(verbose: u8) {
-    let (own, others) =
-        if verbose == 0 { (Level::INFO, Level::WARN) } else { (Level::DEBUG, Level::INFO) };
-    let shown = Targets::new().with_target("quorate", own).with_default(others);
-    let log = tracing_subscriber::fmt::layer().with_writer(|| terminal::Log).with_ansi(false);
-    tracing_subscriber::registry().with(log.with_filter(shown)).init();
 }
 
 /// Prints text, with hidden characters spelled out, and coloured verdict signs on a terminal.

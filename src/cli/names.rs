@@ -21,12 +21,12 @@ fn lenient_option(option: Arg) -> Arg {
         return option;
     }
     // A parser cannot be wrapped, so only the one for any text is replaced. The others trim their items themselves.
-    let is_text =
-        format!("{:?}", option.get_value_parser()) == format!("{:?}", ValueParser::string());
     let option = option.ignore_case(true);
-    if is_text && IN_LOWER_CASE.contains(&option.get_id().as_str()) {
+    let is_text =
+        || format!("{:?}", option.get_value_parser()) == format!("{:?}", ValueParser::string());
+    if IN_LOWER_CASE.contains(&option.get_id().as_str()) && is_text() {
         option.value_parser(|name: &str| Ok::<_, Infallible>(name.trim().to_ascii_lowercase()))
-    } else if is_text && option.get_value_delimiter().is_some() {
+    } else if option.get_value_delimiter().is_some() && is_text() {
         option.value_parser(|item: &str| Ok::<_, Infallible>(item.trim().to_owned()))
     } else {
         option

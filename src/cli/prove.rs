@@ -143,8 +143,7 @@ impl ProveArgs {
                 ExplorationPlan::OPS_MAX
             );
         }
-        let room =
-            quorate_engine::support::memory::Memory::now().room_at_once().unwrap_or(u64::MAX);
+        let room = quorate_engine::support::memory::Memory::room_at_once_now().unwrap_or(u64::MAX);
         let bounds = Bounds {
             crashes: self.crashes,
             duplicates: self.duplicates,

@@ -81,12 +81,16 @@ pub struct Memory {
     limits: Vec<Limit>,
 }
 
+/// The limits of address space and of data.
+fn rlimits() -> [Option<u64>; 2] {
+    [Resource::As, Resource::Data].map(|resource| getrlimit(resource).current)
+}
+
 impl Memory {
     /// Asks the operating system. What it does not tell is taken as unlimited.
     pub fn now() -> Self {
-        let rlimits = [Resource::As, Resource::Data].map(|resource| getrlimit(resource).current);
         let read = |path: &Path| super::os::kernel_file(path);
-        Self::of_linux(&read, rlimits).or_else(Self::of_macos).unwrap_or_default()
+        Self::of_linux(&read, rlimits()).or_else(Self::of_macos).unwrap_or_default()
     }
 
     fn of_linux(read: Read<'_>, [address_space, data]: [Option<u64>; 2]) -> Option<Self> {
@@ -133,7 +137,13 @@ impl Memory {
     }
 
     /// The room under the limits that fail a single large allocation, which no watching can foresee.
-    pub fn room_at_once(&self) -> Option<u64> {
+    pub fn room_at_once_now() -> Option<u64> {
+        // Such limits are rare, and reading the kernel's files is a noticeable part of a short check.
+        let is_limited = rlimits().iter().any(Option::is_some);
+        is_limited.then(|| Self::now().room_at_once()).flatten()
+    }
+
+    fn room_at_once(&self) -> Option<u64> {
         let sudden = self.limits.iter().filter(|limit| limit.by.counts_reserved());
         sudden.map(|limit| limit.room()).min()
     }

@@ -140,7 +140,6 @@ pub fn error_counts(errors: &[(&str, u64)]) -> Vec<String> {
         }
     }
     let (listed, others) = sums.split_at(sums.len().min(ERRORS_MAX));
-    let others = (!others.is_empty())
-        .then(|| counted(others.len() as u64, "rarer error"));
+    let others = (!others.is_empty()).then(|| counted(others.len() as u64, "rarer error"));
     listed.iter().map(|(text, count)| format!("{count} × {}", fit(text))).chain(others).collect()
 }

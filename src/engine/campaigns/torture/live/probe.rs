@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::machine::Machine;
-use super::{offered, read_variant};
 use super::stage::Stage;
+use super::{offered, read_variant};
 use crate::campaigns::torture::{AssessedRow, CampaignStore, Plan};
 use crate::cluster::spec::Observed;
 use crate::model::generator::Mix;

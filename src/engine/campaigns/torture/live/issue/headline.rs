@@ -126,7 +126,8 @@ impl Issue<'_> {
     fn is_allowed(&self) -> bool {
         let anomalies = [Anomaly::VersionOrder, Anomaly::LostWrite].map(Anomaly::name);
         let is_damage = |finding: &&str| {
-            [NODE_FAILURE, DIVERGED, STUCK, REPORTED].contains(finding) || anomalies.contains(finding)
+            [NODE_FAILURE, DIVERGED, STUCK, REPORTED].contains(finding)
+                || anomalies.contains(finding)
         };
         self.is_weaker_by_design && !self.findings.iter().any(is_damage)
     }
