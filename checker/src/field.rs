@@ -76,15 +76,37 @@ pub(crate) fn listed(names: &[&str]) -> String {
     if listed.is_empty() { "no field".to_owned() } else { listed.join(", ") }
 }
 
-/// The option that takes a field from one of those that were `found`.
-pub(crate) fn option(field: &str, found: &[&str]) -> String {
+/// The name among those `found` that people use for this field.
+fn likely_name<'a>(field: &str, found: &[&'a str]) -> Option<&'a str> {
     let others = OTHER_NAMES.iter().filter(|(of, _)| *of == field).flat_map(|(_, names)| *names);
     let is_word = |name: &str| name.bytes().all(|byte| byte.is_ascii_graphic());
     let mut likely = others.filter_map(|other| {
         let name = found.iter().find(|name| is_same(name, other))?;
         Some(if is_word(name) { *name } else { *other })
     });
-    format!("--field {field}={}", likely.next().unwrap_or("NAME"))
+    likely.next()
+}
+
+/// The option that takes a field from one of those that were `found`.
+pub(crate) fn option(field: &str, found: &[&str]) -> String {
+    format!("--field {field}={}", likely_name(field, found).unwrap_or("NAME"))
+}
+
+/// The options for a missing field, and for those that the next tries would miss.
+fn options(missing: &str, found: &[&str]) -> String {
+    let is_renamed = |field: &str| {
+        likely_name(field, found).is_some() && !found.iter().any(|name| is_same(name, field))
+    };
+    // A row with its start and its end is a whole operation, and needs no type.
+    let is_operation = missing == "type" && is_renamed("start") && is_renamed("end");
+    let mut fields = if is_operation { vec!["start", "end"] } else { vec![missing] };
+    if missing != "f" && is_renamed("f") {
+        fields.push("f");
+    }
+    if is_operation && is_renamed("type") {
+        fields.push("type");
+    }
+    fields.iter().map(|field| option(field, found)).collect::<Vec<_>>().join(" ")
 }
 
 /// Adds to the error for a missing field which fields there are, and how to take one of them instead.
@@ -92,6 +114,6 @@ pub(crate) fn among(error: ReadError, found: &[&str]) -> ReadError {
     let Some(field) = error.field else { return error };
     let problem = format!("{}; found {}", error.problem, listed(found));
     let expected =
-        format!("{}, or {} if it has another name", error.expected, option(field, found));
+        format!("{}, or {} if it has another name", error.expected, options(field, found));
     ReadError::field(error.line, field, problem, expected)
 }

@@ -19,7 +19,7 @@ use super::Exit;
 use super::database::{DatabaseArgs, assignment};
 use super::files::{Kind, OutputFile, after_verdict, with_checksum};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended_on_screen, for_gate, for_remedy, on_screen};
+use super::next::{Next, ended_on_screen, for_files, for_gate, for_remedy, on_screen};
 use super::output::OutputArgs;
 use super::question::under_faults;
 use super::repository::{RepositoryArgs, Shown};
@@ -258,8 +258,13 @@ impl QuestionArgs {
                 ended_on_screen(&screen, self.details, &headline, |line| self.next(&line, search))
             }
             None => {
-                let next = for_remedy(&explained.review.groups[0])
-                    .filter(|_| search.options.system.is_some());
+                let groups = &explained.review.groups;
+                let is_weak = groups.iter().any(|group| !group.weaknesses.is_empty());
+                let next = if search.options.system.is_some() {
+                    for_remedy(&groups[0])
+                } else {
+                    (is_weak && !search.options.files.is_empty()).then(for_files).flatten()
+                };
                 on_screen(&screen, self.details, next)
             }
         }

@@ -8,12 +8,17 @@ use quorate_engine::model::protocol::NodeId;
 use quorate_engine::model::quorum::{NodeSet, Zone};
 use quorate_engine::model::topology::some_of;
 use quorate_engine::support::text::{self, warn_once};
+use quorate_engine::support::time::{MILLISECOND, parse_duration};
 use quorate_engine::workloads::RunSpec;
 
-/// Reads a file of round-trip times.
+/// Reads a file of round-trip times. In place of a file, a time such as `40ms` stands for all links.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {
     let in_file = || path.display().to_string();
-    let text = text::read(path).with_context(in_file)?;
+    let time = path.to_str().filter(|_| !path.exists()).and_then(|word| parse_duration(word).ok());
+    let text = match time {
+        Some(time) => format!("rtt_ms\n{}\n", time as f64 / MILLISECOND as f64),
+        None => text::read(path).with_context(in_file)?,
+    };
     LatencyMatrix::read(&text).with_context(in_file)
 }
 

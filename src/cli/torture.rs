@@ -19,6 +19,7 @@ use quorate_engine::campaigns::torture::{
 use quorate_engine::support::escape::shell_path;
 use quorate_engine::support::extra;
 use quorate_engine::support::rng::Seed;
+use quorate_engine::support::text::warn_once;
 use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
 use quorate_engine::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
 use quorate_engine::worlds::Target;
@@ -362,6 +363,11 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
     if real.is_none() {
         super::room::ensure_for_jobs(args.jobs())?;
+        if args.target.names_faults() {
+            warn_once(
+                "a simulated campaign also draws faults that --nemesis does not name; `quorate run` injects only the named ones",
+            );
+        }
     }
     let calibration =
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;

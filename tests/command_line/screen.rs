@@ -219,3 +219,69 @@ fn reads_from_a_secondary_are_blamed_on_its_lag() {
     let call = "explain mongodb --w majority --set readPreference=secondary";
     assert!(on_screen(&Shell::new(), call).contains("a replica that lags"));
 }
+
+#[test]
+fn a_weak_compose_file_leads_to_a_gate_that_fits() {
+    let shell = Shell::new();
+    for (factor, minimum, unclean) in [(1, 1, true), (3, 1, false), (2, 2, true)] {
+        let broker = |id: u8| {
+            format!(
+                "  k{id}:\n    image: apache/kafka:3.9.0\n    environment:\n      KAFKA_NODE_ID: {id}\n      \
+                 KAFKA_PROCESS_ROLES: broker,controller\n      \
+                 KAFKA_CONTROLLER_QUORUM_VOTERS: 1@k1:9093,2@k2:9093,3@k3:9093\n      \
+                 KAFKA_DEFAULT_REPLICATION_FACTOR: 3\n      KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: {factor}\n      \
+                 KAFKA_MIN_INSYNC_REPLICAS: {minimum}\n      KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: '{unclean}'\n"
+            )
+        };
+        shell.write("compose.yaml", format!("services:\n{}", [1, 2, 3].map(broker).concat()));
+        let text = on_screen(&shell, "explain --from compose.yaml");
+        assert!(text.ends_with("quorate explain --from compose.yaml --failures 1\n"), "{text}");
+        let gate = on_screen(&shell, "explain --from compose.yaml --failures 1");
+        assert!(gate.starts_with('✗') && gate.contains("compose.yaml:"), "{gate}");
+        assert!(!gate.contains("dataset      :"), "{gate}");
+    }
+}
+
+#[test]
+fn no_requirement_is_ticked_without_a_cluster() {
+    let shell = Shell::new();
+    let resource = "apiVersion: mongodbcommunity.mongodb.com/v1\nkind: MongoDBCommunity\n\
+                    metadata:\n  name: shop\nspec:\n  members: 2\n";
+    shell.write("shop.yaml", resource);
+    shell.quorate("explain --from . --accept-all later");
+    let text = shell.quorate("explain --from .").ends(0).out;
+    assert!(text.contains("? operations survive 1 failure"), "{text}");
+}
+
+#[test]
+fn one_error_names_all_columns_to_rename() {
+    let shell = Shell::new();
+    for function in ["f", "op", "method"] {
+        for (start, end) in [("start_ms", "end_ms"), ("begin", "finish"), ("t0", "t1")] {
+            let rows = "a,write,1,0,10\nb,read,1,12,15\n";
+            shell.write("h.csv", format!("client,{function},value,{start},{end}\n{rows}"));
+            let error = shell.quorate("check h.csv").ends(254).err;
+            let words: Vec<&str> = error.split_whitespace().collect();
+            let options = words.windows(2).filter(|pair| pair[0] == "--field");
+            let options: Vec<String> = options.map(|pair| pair.join(" ")).collect();
+            shell.quorate(&format!("check h.csv {}", options.join(" "))).ends(0);
+        }
+    }
+}
+
+#[test]
+fn a_time_stands_for_a_file_with_that_round_trip() {
+    let shell = Shell::new();
+    shell.write("rtt.csv", "rtt_ms\n40\n");
+    let [of_time, of_file] = ["--latency 40ms", "--latencies rtt.csv"].map(|option| {
+        let call = format!("compare -n 3 -r 1,2 --nemesis healthy --rate 50 --json {option}");
+        shell.quorate(&call).ends(0).json()["cells"].take()
+    });
+    assert!(of_time.is_array() && of_time == of_file);
+}
+
+#[test]
+fn a_simulated_campaign_warns_that_it_draws_further_faults() {
+    let called = Shell::new().quorate("torture --nemesis partition --runs 2");
+    assert!(called.err.contains("also draws faults"), "{called:#?}");
+}

@@ -29,6 +29,13 @@ pub(super) fn introduce(operations: &[Named]) -> Vec<String> {
     operations.iter().enumerate().map(line).collect()
 }
 
+/// The number of lines at the start of a story that [`introduce`] has written.
+pub(super) fn introduced_lines(story: &[String]) -> usize {
+    let has_introduction = story.first().is_some_and(|line| line.starts_with("Let A be process "));
+    let last = story.iter().position(|line| line.ends_with('.')).filter(|_| has_introduction);
+    last.map_or(0, |last| last + 1)
+}
+
 /// Introduces the operations with these indices as A, B and so on, and draws their timeline. `describe` describes an
 /// operation in a few words.
 pub(super) fn cite<O>(

@@ -45,6 +45,14 @@ pub struct Explanation {
     pub timeline: String,
 }
 
+impl Explanation {
+    /// The story after the lines that name its operations.
+    #[doc(hidden)]
+    pub fn argument(&self) -> &[String] {
+        &self.story[introduce::introduced_lines(&self.story)..]
+    }
+}
+
 /// Counterexamples with more operations are not explained in full.
 const TOLD_MAX: usize = 50;
 

@@ -153,6 +153,7 @@ pub(super) struct CompareArgs {
     lost_writes: bool,
     /// CSV file of measured round-trip times: `rtt_ms` for all links, `from,to,rtt_ms` for single ones, or a matrix
     /// of zones, among which nodes and their clients are distributed in turn. With --system, the real links are delayed.
+    /// In place of a file, a time such as 40ms is the round trip of all links.
     #[arg(long, value_name = "FILE")]
     latencies: Option<PathBuf>,
     /// Time that a simulated node takes for each request and message; 0ms for unlimited capacity (default: 20us).

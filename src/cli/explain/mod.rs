@@ -220,7 +220,9 @@ fn show_quorums(args: &ExplainArgs) -> Result<Exit> {
             entry(
                 &mut text,
                 "",
-                &format!("This is for {store}. There, each operation needs both quorums."),
+                &format!(
+                    "This is for {store}. There, each operation needs both quorums. The table is about each quorum alone."
+                ),
             );
             if !promise.remedy.is_empty() {
                 entry(&mut text, "remedy", &promise.remedy);

@@ -115,3 +115,11 @@ pub(in crate::cli) fn for_remedy(group: &Group) -> Option<Next> {
     let line = Retyped::own()?.with_settings(own.system, &changed.changes_from(&own));
     Next::checked(format!("This shows the cluster with {}", remedy.change), &line)
 }
+
+/// Without a gate, a weakness in the user's files does not fail the command. This makes it one.
+pub(in crate::cli) fn for_files() -> Option<Next> {
+    Next::checked(
+        "Nothing was required, so nothing has failed. This requires durability and surviving one failure, and names the lines to change",
+        &Retyped::own()?.with("failures", 1),
+    )
+}

@@ -4,6 +4,7 @@ use clap::Command;
 
 use super::databases;
 use super::line::{Line, Word};
+use crate::cli::requirements::share;
 
 /// Guessed commands, and the words that they stand for.
 const COMMANDS: [(&str, &str); 9] = [
@@ -23,7 +24,8 @@ const CLUSTERS: [(&str, &str); 3] =
     [("database db", "like"), ("url endpoint endpoints", "connect"), ("docker-compose", "compose")];
 
 /// The same for all other options.
-pub(super) const OPTIONS: [(&str, &str); 26] = [
+pub(super) const OPTIONS: [(&str, &str); 27] = [
+    ("latency rtt round-trip network-latency", "latencies"),
     ("until-violation stop-on-failure bail fail-fast", "fail-fast until-violation"),
     ("duration time timeout run-time runtime max-time", "duration time-limit"),
     ("n cluster-size brokers members servers instances", "nodes"),
@@ -162,6 +164,11 @@ pub(super) fn of_options(line: &mut Line<'_>) {
                     word.renamed("max-latency"),
                     Word::option("percentile", percentile_in(name)?),
                 ]);
+            }
+            "reads" | "writes" if line.takes("read-fraction") && share(value?).is_ok() => {
+                let given = share(value?).ok()?;
+                let reads = if name == "reads" { given } else { 1.0 - given };
+                return Some(vec![Word::option("read-fraction", format!("{reads:.4}"))]);
             }
             "port" if line.takes("listen") => {
                 return Some(vec![Word::option("listen", format!("127.0.0.1:{}", value?))]);

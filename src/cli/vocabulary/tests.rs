@@ -30,6 +30,8 @@ fn guesses_become_the_command_that_was_meant() {
         ("explain etcd --failures zone", "explain etcd --lose-rack"),
         ("run --n 3 --nodes 5", "run --rf=3 --nodes 5"),
         ("compare --max-p999 5ms", "compare --max-latency=5ms --percentile=99.9"),
+        ("compare --reads 90% --latency 40ms", "compare --read-fraction=0.9000 --latencies=40ms"),
+        ("run --writes 0.25", "run --read-fraction=0.7500"),
         ("serve runs", "serve --store=runs"),
         ("explain --like cassandra --rf 3", "explain cassandra --rf 3"),
         ("validate --db cassandra --dcs 2 --rf 3", "explain cassandra --rf=dc1=3,dc2=3"),

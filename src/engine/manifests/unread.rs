@@ -10,7 +10,8 @@ use super::signs::{self, Sign};
 use super::tree::Tree;
 use crate::support::sort::StableSort as _;
 
-const DESCRIBE_IT: &str = "describe the cluster in a deployment as TOML, and accept this finding";
+const DESCRIBE_IT: &str =
+    "describe the cluster in a deployment as TOML (docs/validate.md), and accept this finding";
 
 fn unread(place: &Tree, name: &str, why: &str) -> Cluster {
     Cluster::new(name, place, Err(place.wrong(why)))

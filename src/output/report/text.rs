@@ -377,12 +377,11 @@ fn unknown_errors(out: &mut String, workload: &RunSpec, timing: &Timing) {
 /// Adds a counterexample. The timeline of a register names the operations, so it can take the place of their introduction.
 fn proof(screen: &mut Screen, whole: &Explanation, object: Object) {
     *screen.part() += &format!("\n{}", explanation(whole));
-    let introduces = |line: &&String| line.starts_with("Let A be ") || line.starts_with("and ");
     if object == Object::Register && !whole.timeline.is_empty() {
         let out = screen.shorter(Rank::Background);
         *out += &format!("\n{}", wrap(&whole.title, 0, 0));
         out.extend(whole.timeline.lines().map(|line| format!("  {line}\n")));
-        out.extend(whole.story.iter().skip_while(introduces).map(|line| wrap(line, 2, 4)));
+        out.extend(whole.argument().iter().map(|line| wrap(line, 2, 4)));
     }
 }
 

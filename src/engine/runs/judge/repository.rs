@@ -54,6 +54,9 @@ impl Report {
     /// The result for one requirement, by the open findings.
     pub fn mark_of(&self, requirement: Requirement) -> Mark {
         use Requirement::{Consistency, DataCentre, Durability, Failures, Rack};
+        if matches!(self.gate(), Gate::Passed { clusters: 0 }) {
+            return Mark::Inconclusive;
+        }
         let mut mark = self.headline().mark;
         if mark != Mark::Violated {
             return mark;

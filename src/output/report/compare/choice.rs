@@ -122,7 +122,7 @@ impl ChoiceReport<'_> {
         Some(match rivals[..] {
             [] => one.to_owned(),
             _ if is_tied(true) => format!(
-                "of the rows that {several}, it is the safest, and no row is measurably faster"
+                "of the rows that {several}, it is the safest, and no row is measurably faster. A stronger guarantee and more copies of a write count before failures survived"
             ),
             _ if is_tied(false) => format!("of the rows that {several}, none is measurably faster"),
             _ => format!("of the rows that {several}, it is the fastest"),

@@ -22,10 +22,9 @@ pub(super) fn in_short(group: &Group) -> Block {
     let (reads, writes) = group.answer.tolerance.survived();
     let survives = || format!("survives any {}", counted(reads.min(writes) as u64, "failed node"));
     let worst = group.weaknesses.first().map_or_else(survives, |weakness| weakness.text.clone());
-    Block::entry(
-        "dataset",
-        [format!("{}: {}: {worst}", some_of(&group.datasets), group.answer.guarantee.title)],
-    )
+    let names =
+        if group.datasets.is_empty() { "default".to_owned() } else { some_of(&group.datasets) };
+    Block::entry("dataset", [format!("{names}: {}: {worst}", group.answer.guarantee.title)])
 }
 
 /// Regions that only find their own writes share a line.
@@ -125,7 +124,7 @@ impl Explained<'_> {
             ),
             Block::List("remedy", remedies.clone())
                 .or_shorter(Rank::Helpful, Block::entry("remedy", remedies.into_iter().take(1))),
-            Block::entry("caveats", caveats),
+            Block::entry("caveats", caveats).optional(Rank::Important),
             Block::entry("source", sources.filter(|_| self.is_detailed)),
             Block::Table(self.survival(tolerance)),
         ];

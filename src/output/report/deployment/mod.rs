@@ -199,7 +199,11 @@ impl Explained<'_> {
                 blocks.extend(others.iter().map(group::in_short));
             }
         }
-        blocks.extend([Block::Break, Block::entry("notes", self.review.notes.clone())]);
+        let notes = &self.review.notes;
+        let counted_notes = [format!("{} on the input", notes.len())];
+        let notes = Block::entry("notes", notes.clone())
+            .or_shorter(Rank::Important, Block::entry("notes", counted_notes));
+        blocks.extend([Block::Break, notes]);
         blocks.extend(self.origins());
         blocks
     }
