@@ -30,6 +30,7 @@ fn quorums_that_do_not_intersect() {
             guaranteed   nothing, because R + W = 2 + 2 = 4 <= N = 5.
                          This is for a store with version counters, write-back, strict
                          quorums and no repair. There, each operation needs both quorums.
+                         The table is about each quorum alone.
             remedy       R=4 gives linearizability.
 
             N = 5, R = 2, W = 2

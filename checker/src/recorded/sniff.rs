@@ -11,6 +11,7 @@ use crate::vocabulary::of_register;
 const EVENTS_MAX: usize = 10_000;
 
 /// The objects that match the events so far.
+#[expect(clippy::struct_excessive_bools, reason = "the observations are independent")]
 pub(super) struct Sniffer {
     left: Vec<Object>,
     seen: usize,

@@ -92,7 +92,7 @@ fn text_of(block: &Block) -> String {
             }
         }
         Block::List(label, lines) | Block::Caveats(label, lines) => {
-            items(&mut own, label, &escaped(lines))
+            items(&mut own, label, &escaped(lines));
         }
         Block::Steps(label, steps) => {
             for (place, (line, command)) in steps.iter().enumerate() {
