@@ -33,7 +33,6 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     is_in_code: clients::is_in_code,
     add_code: clients::add_code,
     logins: &[["CASSANDRA_PASSWORD", "CASSANDRA_USER", "cassandra"]],
-    ..Manifests::BASE
 };
 
 fn is_server(process: &Process) -> bool {
