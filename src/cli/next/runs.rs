@@ -51,7 +51,7 @@ fn lacking(workload: &RunSpec) -> Option<&'static str> {
     }
 }
 
-/// Only for a simulated cluster, since resolving a real one contacts it.
+/// Not for a cluster that already runs, since resolving one contacts it.
 fn resolved(line: &Retyped) -> Option<Resolved> {
     match line.parsed().filter(|_| line.is_repeatable())? {
         Command::Run(args) => args.resolve().ok(),
@@ -123,13 +123,23 @@ impl Tested<'_> {
             .collect()
     }
 
+    /// The settings of the user's own server that guarantee what is expected.
+    fn stronger_settings_of_server(&self) -> Option<Retyped> {
+        let Target::Installed(real) = &self.workload.target else { return None };
+        self.workload.own_server()?;
+        let terms = real.terms(self.workload.config.n)?;
+        self.other_settings(&terms.choice().ok()?)
+            .into_iter()
+            .find(|line| resolved(line).is_some_and(|other| lacking(&other.workload).is_none()))
+    }
+
     fn stronger(&self) -> Option<Next> {
         let purpose = format!("These settings guarantee {}", lacking(self.workload)?);
         if self.workload.is_real() {
-            return Next::checked(
-                purpose,
-                &self.stronger_modes(&|workload| lacking(workload).is_none())?,
-            );
+            let line = self
+                .stronger_settings_of_server()
+                .or_else(|| self.stronger_modes(&|workload| lacking(workload).is_none()))?;
+            return Next::checked(purpose, &line);
         }
         let all = if let Some(database) = resolved(&self.line)?.workload.database {
             self.other_settings(&database.choice())
