@@ -267,6 +267,13 @@ impl Reported {
     /// The reports of the findings in real nodes: those in the archive, if it has them.
     fn reports(&self) -> Screen {
         let saved = self.concluded.saved();
+        let repeats_of = |id: &str| saved.iter().find(|one| one.id() == id)?.finding.repeats;
+        let all: Vec<(String, &Path)> = self.concluded.runs().collect();
+        let mut ordered = all.clone();
+        // Of the findings of one run, the one that was shrunk leads. Only its text says how often it comes back.
+        ordered.sort_by_key(|(id, run)| {
+            (all.iter().position(|(_, other)| other == run), repeats_of(id).is_none())
+        });
         let mut filed = Vec::new();
         let line = |(id, run): (String, &Path)| {
             let places = [self.findings.join(&id), run.to_owned()];
@@ -285,15 +292,13 @@ impl Reported {
                 filed.push(run.to_owned());
                 lines += &format!("to file      {}\n", dir.join(live::ISSUE).display());
             }
-            if let Some(repeats) =
-                saved.iter().find(|it| it.id() == id).and_then(|it| it.finding.repeats)
-            {
+            if let Some(repeats) = repeats_of(&id) {
                 entry(&mut lines, "repeated", &repeats.to_string());
             }
             Some(lines)
         };
         let mut screen = Screen::default();
-        for (place, lines) in self.concluded.runs().filter_map(line).enumerate() {
+        for (place, lines) in ordered.into_iter().filter_map(line).enumerate() {
             match place {
                 0 => *screen.part() += &format!("\n{lines}"),
                 _ => *screen.optional(Rank::Important) += &lines,

@@ -10,6 +10,7 @@ use super::own_server::passes;
 use super::shell::{Shell, project, read_json};
 
 const SHORT: &str = "--rate 60 --clients 3 --duration 2s --seed 1";
+const NO_BUG: &str = "It is no bug, so do not file this text.";
 
 /// A directory with the files of a folder of the project.
 pub(super) fn copy_of(folder: &str) -> Shell {
@@ -173,6 +174,48 @@ fn the_first_run_of_a_campaign_leaves_a_stale_replica_alone() {
 }
 
 #[test]
+fn the_command_after_weak_settings_of_a_server_has_stronger_ones() {
+    if !is_possible() {
+        return;
+    }
+    let shell = copy_of("tests/live/flawed");
+    let all = (1..=3).flat_map(|r| (1..=3).map(move |w| (r, w)));
+    for (r, w) in all.filter(|(r, w)| r + w <= 3) {
+        let out = shell
+            .quorate(&format!("run quorum.toml -r {r} -w {w} --expect linearizable {SHORT}"))
+            .out;
+        let promise = "These settings guarantee linearizability:\n             quorate ";
+        let (_, next) = out.split_once(promise).expect(&out);
+        assert!(next.contains("--expect linearizable"), "{next}");
+        let command = next.replace('\\', "").split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(passes(&shell, &command)["promise"]["condition"], "linearizable");
+    }
+}
+
+/// Fails a campaign in which one node of this store is isolated, and returns the path of the text to file.
+fn issue_of_a_partition(shell: &Shell, store: &str, options: &str) -> String {
+    let load = "[clients]\nrate = 60\ncount = 15\nkeys = 2\nmix = { read = 4, write = 1 }\ntimeout = '3s'\ntime_limit = '6s'\n";
+    let faults =
+        "[[nemesis]]\nfault = 'partition'\nshapes = ['one']\ninterval = '300ms'\nduration = '8s'\n";
+    shell.write("w.toml", format!("{store}\n{load}{faults}"));
+    let called = shell.quorate(&format!("torture w.toml --runs 1 --jobs 1 {options}")).ends(1);
+    let issue = called.out.lines().find_map(|line| line.strip_prefix("to file"));
+    issue.unwrap_or_else(|| panic!("{called:#?}")).trim().to_owned()
+}
+
+#[test]
+fn a_finding_that_the_settings_allow_is_not_to_be_filed() {
+    if !is_possible() {
+        return;
+    }
+    let shell = copy_of("tests/live/flawed");
+    let store = read(&shell, "quorum.toml");
+    let options = "-r 1 -w 2 --expect linearizable --shrink-runs 0";
+    let text = read(&shell, &issue_of_a_partition(&shell, &store, options));
+    assert!(text.contains(NO_BUG), "{text}");
+}
+
+#[test]
 fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
     if !is_possible() {
         return;
@@ -180,17 +223,7 @@ fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
     let shell = copy_of("tests/live/flawed");
     // An isolated node of this store answers alone, after most of a second. Deletes would hide that its reads are stale.
     let store = read(&shell, "quorum.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec ");
-    let load = "[clients]\nrate = 60\ncount = 15\nkeys = 2\nmix = { read = 4, write = 1 }\ntimeout = '3s'\ntime_limit = '6s'\n";
-    let faults =
-        "[[nemesis]]\nfault = 'partition'\nshapes = ['one']\ninterval = '300ms'\nduration = '8s'\n";
-    shell.write("w.toml", format!("{store}\n{load}{faults}"));
-    let called = shell.quorate("torture w.toml --runs 1 --shrink-runs 3 --jobs 1").ends(1);
-    let issue = called
-        .out
-        .lines()
-        .find_map(|line| line.strip_prefix("to file"))
-        .unwrap_or_else(|| panic!("{called:#?}"))
-        .trim();
+    let issue = &issue_of_a_partition(&shell, &store, "--shrink-runs 3");
     let (text, folder) = (read(&shell, issue), issue.trim_end_matches("/issue.md"));
     for part in [
         "| returned ",
@@ -201,6 +234,7 @@ fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
     ] {
         assert!(text.contains(part), "{part} is not in {text}");
     }
+    assert!(!text.contains(NO_BUG), "{text}");
     for file in ["servers/n3/data.tar.gz", "servers/n1/command.txt", "log/n2.log", "schedule.toml"]
     {
         assert!(shell.path(&format!("{folder}/{file}")).is_file(), "{file}");
