@@ -77,7 +77,8 @@ impl ChoiceReport<'_> {
         });
         let warnings =
             plan.rows[best.row].answer.iter().flat_map(|it| it.guarantee.warnings.clone());
-        let mut all = vec![("why", self.why().unwrap_or_default())];
+        let (clause, explanation) = self.why().unwrap_or_default();
+        let mut all = vec![("why", clause + explanation)];
         all.extend(self.speed(best, point).map(|text| ("speed", text)));
         all.push(wanted);
         all.extend(self.further_settings(best.row).map(|text| ("only with", text)));
@@ -99,8 +100,10 @@ impl ChoiceReport<'_> {
         all
     }
 
-    /// Why the recommended row won, as a clause.
-    pub(super) fn why(&self) -> Option<String> {
+    /// Why the recommended row won, as a clause. A sentence may follow it, for which a picture has no room.
+    pub(super) fn why(&self) -> Option<(String, &'static str)> {
+        const SAFEST: &str =
+            ". A stronger guarantee and more copies of a write count before failures survived";
         let best = self.best()?;
         let rivals: Vec<(&Entry, Loss)> = self.ranking[1..]
             .iter()
@@ -120,12 +123,17 @@ impl ChoiceReport<'_> {
             ),
         };
         Some(match rivals[..] {
-            [] => one.to_owned(),
-            _ if is_tied(true) => format!(
-                "of the rows that {several}, it is the safest, and no row is measurably faster. A stronger guarantee and more copies of a write count before failures survived"
+            [] => (one.to_owned(), ""),
+            _ if is_tied(true) => (
+                format!(
+                    "of the rows that {several}, it is the safest, and no row is measurably faster"
+                ),
+                SAFEST,
             ),
-            _ if is_tied(false) => format!("of the rows that {several}, none is measurably faster"),
-            _ => format!("of the rows that {several}, it is the fastest"),
+            _ if is_tied(false) => {
+                (format!("of the rows that {several}, none is measurably faster"), "")
+            }
+            _ => (format!("of the rows that {several}, it is the fastest"), ""),
         })
     }
 

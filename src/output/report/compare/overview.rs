@@ -81,7 +81,7 @@ impl ComparisonReport<'_> {
         let why = choice
             .why()
             .filter(|_| choice.row() == chosen)
-            .map(|why| format!(": {why}"))
+            .map(|(why, _)| format!(": {why}"))
             .unwrap_or_default();
         [key]
             .into_iter()
