@@ -167,6 +167,8 @@ step_containers() {
 step_manual() {
     retry go -C examples/own-store mod download
     conda_install garage garage
+    step_build
+    install_systems cassandra
     step_containers manual
 }
 

@@ -64,7 +64,9 @@ def follow(host: Hosts, lines: list[str], *, fits_screen: bool = False) -> None:
             folder /= line[3:]
             continue
         expected = re.search(r"# exits with (\d)", line)
-        shortened = re.sub(r"--time-limit \d+m\b", "--time-limit 90s", line)
+        # The probe of a store can take all of the shorter limit, and a campaign needs a run after it.
+        limit = "4m" if "store.toml" in line else "90s"
+        shortened = re.sub(r"--time-limit \d+m\b", f"--time-limit {limit}", line)
         script = f'unset QUORATE_LINES && cd "$0" && PATH="$1:$PATH" && {shortened}'
         called = host.run(["bash", "-c", script, folder, Path(QUORATE).parent], check=False)
         assert called.code == int(expected[1] if expected else 0), (line, called)
