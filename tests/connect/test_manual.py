@@ -65,7 +65,7 @@ def follow(host: Hosts, lines: list[str], *, fits_screen: bool = False) -> None:
             continue
         expected = re.search(r"# exits with (\d)", line)
         # The probe of a store can take all of the shorter limit, and a campaign needs a run after it.
-        limit = "4m" if "store.toml" in line else "90s"
+        limit = "4m" if re.search(r"(garage|store)\.toml", line) else "90s"
         shortened = re.sub(r"--time-limit \d+m\b", f"--time-limit {limit}", line)
         script = f'unset QUORATE_LINES && cd "$0" && PATH="$1:$PATH" && {shortened}'
         called = host.run(["bash", "-c", script, folder, Path(QUORATE).parent], check=False)
