@@ -19,6 +19,7 @@ use quorate_engine::runs::judge::gate::{self, assuming};
 use quorate_engine::support::wording::capitalised;
 pub use steps::steps_text;
 
+use super::layout::first_in_one_line;
 use super::{Rank, Required, Screen, counted};
 
 /// So many groups of datasets are described in full, unless all details are asked for.
@@ -200,9 +201,8 @@ impl Explained<'_> {
             }
         }
         let notes = &self.review.notes;
-        let counted_notes = [format!("{} on the input", notes.len())];
         let notes = Block::entry("notes", notes.clone())
-            .or_shorter(Rank::Important, Block::entry("notes", counted_notes));
+            .or_shorter(Rank::Important, Block::entry("notes", first_in_one_line(notes)));
         blocks.extend([Block::Break, notes]);
         blocks.extend(self.origins());
         blocks
