@@ -206,6 +206,11 @@ impl Outcome {
                 campaign.dir = copy;
             }
         }
+        if !reported.is_saved() {
+            // A preliminary summary would tell the next night that shrinking has killed this job, so that night would
+            // save no reproduction.
+            reported.outcome.unsaved.note(Night::reopen(&dir));
+        }
         if reported.outcome.is_repeated {
             reported.concluded.night.tell_that_nothing_ran();
         }
