@@ -37,8 +37,7 @@ impl Archive {
         let (seen, compared) = (sightings(&nights), still_compared(&nights));
         let is_needed = |night: &Night| {
             let ends = seen.values().flat_map(|it| [it.first, it.last]).chain(nights.last());
-            ends.into_iter().any(|end| std::ptr::eq(end, night))
-                || compared.contains(&night.about.started)
+            ends.chain(compared.iter().copied()).any(|needed| std::ptr::eq(needed, night))
         };
         for step in [Step::PassedRuns, Step::AllRuns, Step::Summary] {
             for (store, night) in stores.iter().zip(&nights) {
@@ -71,13 +70,13 @@ impl Archive {
     }
 }
 
-/// The starts of the nights that the next one is compared with: the last of each workload, and those of its changes for the worse.
-fn still_compared(nights: &[Night]) -> BTreeSet<&String> {
-    let (mut subjects, mut starts) = (BTreeSet::new(), BTreeSet::new());
+/// The nights that the next one is compared with: the last of each workload, and those of its changes for the worse.
+fn still_compared(nights: &[Night]) -> Vec<&Night> {
+    let (mut subjects, mut starts, mut compared) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for night in nights.iter().rev() {
         for workload in night.workloads.iter().filter(|workload| workload.runs > 0) {
             if subjects.insert(workload.subject()) {
-                starts.insert(&night.about.started);
+                compared.push(night);
                 for change in night.changes.iter().filter(|change| change.workload == workload.name)
                 {
                     starts.extend(change.since.iter().flat_map(|since| [since, &change.reference]));
@@ -85,7 +84,8 @@ fn still_compared(nights: &[Night]) -> BTreeSet<&String> {
             }
         }
     }
-    starts
+    compared.extend(nights.iter().filter(|night| starts.contains(&night.about.started)));
+    compared
 }
 
 /// What is removed of a night.
