@@ -201,7 +201,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let has = |kind: &FaultKind, is_end| {
             faults.iter().any(|fault| fault.kind == kind && fault.is_end == is_end)
         };
-        if has(&FaultKind::PARTITION, true) {
+        // A simulated cleanup takes no time, so a write that is still on its way would outlast it.
+        if has(&FaultKind::PARTITION, true) || has(&FaultKind::CLEANUP, false) {
             self.spend(AFTERMATH, step.serves, watch)?;
         } else if step.serves {
             self.spend(SLICE, true, watch)?;
