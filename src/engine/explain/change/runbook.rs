@@ -68,7 +68,7 @@ impl Transition<'_> {
             .map(|(setting, value)| format!("{} = \"{value}\"", setting.option))
             .collect();
         Some(format!(
-            "expect = \"promise\"\nrunbook = \"\"\"\n{}\n\"\"\"\n\n[like]\ndatabase = \"{}\"\n{size}\nsettings = {{ {} }}\n",
+            "about = \"The plan of a change, from quorate explain.\"\nexpect = \"promise\"\nrunbook = \"\"\"\n{}\n\"\"\"\n\n[like]\ndatabase = \"{}\"\n{size}\nsettings = {{ {} }}\n",
             [first, vec!["write".to_owned()], steps, vec!["read".to_owned()]].concat().join("\n"),
             self.system.name,
             settings.join(", ")
