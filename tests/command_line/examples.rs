@@ -97,8 +97,8 @@ fn prepared() -> Shell {
         let common = "torture --runs 9 --ops 60 --quiet";
         quorate(&format!("{common} --shard {number}/3 --store shard-{number}")).ends(0);
     }
-    shell.write("bug.toml", "[cluster]\nmutant = \"no-write-back\"");
-    quorate("torture bug.toml --runs 2 --store found --quiet").ends(1);
+    shell.write("mutant.toml", "[cluster]\nmutant = \"no-write-back\"");
+    quorate("torture mutant.toml --runs 2 --store found --quiet").ends(1);
     fs::rename(shell.path("found/findings"), shell.path("findings")).expect("it is renamed");
     fs::create_dir_all(shell.path("nightly")).expect("it is writable");
     fs::create_dir_all(shell.path(".local/share/bash-completion/completions")).expect("room");

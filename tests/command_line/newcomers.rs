@@ -89,6 +89,15 @@ fn the_job_of_init_tests_the_database_of_a_repository() {
 }
 
 #[test]
+fn init_says_what_is_wrong_with_the_file_of_a_server() {
+    let shell = Shell::new();
+    let error = || shell.quorate("init store.toml").ends(254).err;
+    assert!(error().contains("store.toml does not exist"));
+    shell.write("store.toml", "[cluster]");
+    assert!(error().contains("store.toml has no table [server]"));
+}
+
+#[test]
 fn init_keeps_the_token_of_a_source_out_of_the_job() {
     let shell = Shell::new();
     for (source, is_secret) in [

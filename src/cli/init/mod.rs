@@ -36,7 +36,7 @@ const EXAMPLES: &str = "Examples:
       for a simulation of these settings, instead of the files written before
   quorate init --connect etcd://10.0.0.1 --force
       for a cluster that runs
-  quorate init store.toml --force
+  quorate init my-store.toml --force
       for your own server, which the table [server] of this file describes
   quorate init --examples
       write the files that the manual uses to ./examples and ./workloads";

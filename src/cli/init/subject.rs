@@ -56,6 +56,14 @@ impl InitArgs {
         let usual = (!has_other_subject).then_some(WORKLOAD);
         let Some(path) = self.system.as_deref().or(usual).filter(|path| is_server_file(path))
         else {
+            let file = self.system.as_deref().map(Path::new);
+            if let Some(file) = file.filter(|file| file.extension() == Some("toml".as_ref())) {
+                let fault = if file.is_file() { "has no table [server]" } else { "does not exist" };
+                bail!(
+                    "{} {fault}; expected a workload with a table [server], or a database",
+                    file.display()
+                );
+            }
             return Ok(None);
         };
         if let Some(option) =
