@@ -81,7 +81,9 @@ impl Ended<'_> {
         let ops = if args.duration.is_some() { 0 } else { workload.clients.ops };
         let longer = Tested { workload, line: line.without(&["time-limit"]) }.lengthened(ops, time);
         let tested = Tested { workload, line };
-        let enough = if guarantee.gaps().is_empty() { &tested } else { &longer };
+        // With other settings more operations may fail, so a run that was just long enough may not be.
+        let is_short = (1..100).contains(&ops) && !workload.has_fixed_steps();
+        let enough = if guarantee.gaps().is_empty() && !is_short { &tested } else { &longer };
         let shrink = || {
             Next::new(
                 "This reduces the failure to a few steps",
