@@ -1,6 +1,6 @@
 //! How many node failures operations survive.
 
-use crate::model::protocol::{Configuration, Contact, Protocol, Reads};
+use crate::model::protocol::{Configuration, Contact, Protocol, Reads, Retries};
 use crate::model::quorum::{ReadWriteSystem, Rule};
 
 /// How many nodes may be down, in the worst case, while clients of the others still get answers.
@@ -14,6 +14,9 @@ pub struct Survived {
 
 /// How many failures a configuration survives. `None` if it has too many quorums to compute this.
 pub fn survived(config: &Configuration) -> Option<Survived> {
+    if config.retries() == Retries::Lower {
+        return Some(Survived { reads: config.n - 1, writes: config.n - 1 });
+    }
     let survived = (config.protocol.facts().survived)(config)?;
     let answers_alone =
         matches!(config.reads, Reads::Any | Reads::AnyUncommitted | Reads::AnyReplayed);
@@ -29,6 +32,7 @@ pub fn survived_for_good(config: &Configuration) -> u16 {
         matches!(config.protocol, Abd | AbdSingleWriter | CasPaxos | Lww | Raft | Siblings)
             && config.contact != Contact::RandomQuorum
             && config.levels.is_none()
+            && config.retries() != Retries::Lower
             && !(0..config.n).any(|node| config.is_witness(node) || config.is_byzantine(node));
     survived(config)
         .filter(|_| takes_any_quorum)
@@ -44,6 +48,9 @@ pub fn keeps_acknowledged(config: &Configuration) -> Option<bool> {
 /// The number of replicas that are sure to have an acknowledged write; `None` if there are too many quorums to compute
 /// this.
 pub fn copies(config: &Configuration) -> Option<u16> {
+    if config.retries() == Retries::Lower {
+        return Some(1);
+    }
     (config.protocol.facts().copies)(config)
 }
 
