@@ -63,7 +63,7 @@ fn identities_are_the_same_for_other_seeds_and_shards_and_differ_by_cause() {
         let mut found = ids(&shell
             .quorate(&format!("torture w.toml --ops 200 {options} --json"))
             .ends(1)
-            .json());
+            .campaign_json());
         // Final reads may also miss a write, which is a finding of its own.
         found.retain(|id| !id.contains("lost-write"));
         found

@@ -66,7 +66,7 @@ fn fits(template: &str, command: &str) -> bool {
 #[test]
 fn each_step_of_each_system_has_a_tested_command_or_only_words_and_a_page() {
     // These have no vendor that documents how to operate them.
-    const WITHOUT_PAGES: [&str; 4] = ["chubby", "dynamo", "dynamodb", "voldemort"];
+    const WITHOUT_PAGES: [&str; 5] = ["chubby", "dynamo", "dynamodb", "quorums", "voldemort"];
     let (shell, tested) = (Shell::new(), table("tests/connect/plan_commands.toml"));
     let refusal = shell.quorate("explain nothing --rf 3").ends(254).err;
     let (_, names) = refusal.split_once("expected one of").expect("it lists the systems");

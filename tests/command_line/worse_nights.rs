@@ -42,7 +42,7 @@ fn a_weaker_guarantee_leads_every_view_and_fails_until_it_is_accepted_or_undone(
             assert!(read(&shell, view).contains(cause), "{view}");
         }
     }
-    let without_gate = night("serializable", "--json").ends(0).json();
+    let without_gate = night("serializable", "--json").ends(0).campaign_json();
     assert!(without_gate["headline"]["text"].to_string().contains(cause), "{without_gate}");
     let changes = without_gate["changes"].as_array().expect("a list");
     let ids: Vec<&str> = changes.iter().filter_map(|change| change["id"].as_str()).collect();
@@ -174,7 +174,7 @@ fn of_200_nights_without_a_change_at_most_two_are_worse() {
     let night = "torture cassandra --rf 3 --read ONE --write ONE --nemesis partition,crash --runs 12 --ops 200 \
                  --archive nights --json";
     let is_worse = |number: &u32| {
-        let result = shell.quorate(&format!("{night} --seed {}", 100 * number)).json();
+        let result = shell.quorate(&format!("{night} --seed {}", 100 * number)).campaign_json();
         let changes = result["changes"].as_array().expect("a list");
         changes.iter().any(|change| change["direction"] == "worse")
     };

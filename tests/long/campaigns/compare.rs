@@ -207,7 +207,7 @@ fn distant_clients_count_as_much_as_close_ones() {
     }
 }
 
-/// Links of 2 ms and 12 ms distinguish the configurations, however busy the machine is.
+/// Links of 5 ms and 30 ms distinguish the configurations, however busy the machine is.
 #[cfg(target_os = "linux")]
 #[test]
 fn two_comparisons_of_processes_give_the_same_ranking() {
@@ -220,8 +220,8 @@ fn two_comparisons_of_processes_give_the_same_ranking() {
             &format!(
                 "[cluster]\nprotocol = \"lww\"\nnodes = 3\nr = {r}\nw = {w}\n\
                  [clients]\ncount = 1\nops = 60\nfinal_reads = false\n[disk]\nfsync = false\n{}{}",
-                link("n2", "constant 2ms"),
-                link("n3", "constant 12ms")
+                link("n2", "constant 5ms"),
+                link("n3", "constant 30ms")
             ),
         )
     };
