@@ -41,6 +41,11 @@ const NEMESES: [&str; 4] = [
      duration = \"80ms\"\n",
 ];
 
+/// Power failures that end before the messages of a write have arrived.
+const BLINKS: &str = "[disk]\nsync = \"exponential 20ms\"\n\
+    [[nemesis]]\nfault = \"crash\"\ntargets = [\"one\", \"majority\"]\nlose_unsynced = true\n\
+    interval = \"10ms\"\nduration = \"1ms\"\n";
+
 /// Runs per configuration and nemesis that must keep the guarantee.
 const KEPT: u64 = 10;
 /// Runs per nemesis within which stronger conditions must be violated.
@@ -209,8 +214,14 @@ fn never_failed(case: &Case) -> Vec<String> {
     let mut open: Vec<Consistency> = workloads.iter().filter_map(denied).collect();
     open.sort();
     open.dedup();
+    // A simulated coordinator answers these writes at once, so none is repeated. A real client can still time out.
+    let never_retries = ["retries = \"same\"", "w = 1", "ack-before-sync"];
+    if never_retries.iter().all(|setting| case.cluster.contains(setting)) {
+        open.retain(|consistency| *consistency != Consistency::Regular);
+    }
+    let blinks = case.workload(BLINKS, 1000);
     for seed in 0..SEARCHED {
-        for workload in &workloads {
+        for workload in workloads.iter().chain([&blinks]) {
             let Some(consistency) =
                 denied(workload).filter(|consistency| open.contains(consistency))
             else {
