@@ -122,3 +122,19 @@ fn dropped_and_kept_siblings_are_found_with_and_without_contexts() {
         assert!(found >= 10, "{store:?}, {has_contexts}: {found}");
     }
 }
+
+#[test]
+fn a_value_that_was_read_beside_its_replacement_may_be_gone_later() {
+    let mut siblings = Siblings::default();
+    for (action, call, ret, seen) in [
+        (Action::Write(1), 1, 2, vec![]),
+        (Action::Read, 4, 5, vec![1, 2]),
+        (Action::Write(2), 3, 6, vec![1]),
+        (Action::Read, 7, 8, vec![2]),
+    ] {
+        let (operation, seen) = (Operation { key: 0, action }, Some(seen));
+        siblings.add(Completed { operation, node: 0, kind: EventKind::Ok, call, ret, seen });
+    }
+    let verdict = siblings.check(Current::Always);
+    assert!(matches!(verdict, Verdict::Holds), "{verdict:?}");
+}
