@@ -7,10 +7,19 @@ use serde_json::Value;
 
 use super::Shell;
 use super::five_nights::{killed, play, stores, with_status};
+use super::shell::{Called, read_json};
 
 const BUG: &str = "[cluster]\nmutant = \"no-write-back\"";
 const ID: &str = "w.new-old-inversion.no-write-back";
 const NIGHT: &str = "torture w.toml --ops 200 --archive nights";
+
+impl Called {
+    /// The JSON of a simulated campaign, which warns if it has `--nemesis`.
+    pub(crate) fn campaign_json(&self) -> Value {
+        assert!(self.err.lines().all(|line| line.contains("also draws faults")), "{self:#?}");
+        read_json(self.out.as_bytes())
+    }
+}
 
 fn with_bug() -> Shell {
     let shell = Shell::new();

@@ -79,12 +79,6 @@ impl Called {
         assert_eq!(self.err, "");
         read_json(self.out.as_bytes())
     }
-
-    /// The same for a simulated campaign, which warns if it has `--nemesis`.
-    pub(crate) fn campaign_json(&self) -> Value {
-        assert!(self.err.lines().all(|line| line.contains("also draws faults")), "{self:#?}");
-        read_json(self.out.as_bytes())
-    }
 }
 
 pub(crate) fn read_json(text: &[u8]) -> Value {
