@@ -275,15 +275,14 @@ impl Register {
                         .all(|delete| delete.done_by() < write.call || delete.call > read.ret)
             };
             // A context is certain. A store that returns a value beside its replacement does not refute it.
-            let may_be_replaced = |value: &Value| {
-                self.writes
-                    .iter()
-                    .any(|write| write.call < read.ret && write.seen().contains(value))
+            let is_replaced = |value: &Value| {
+                let mut writes = read.seen().iter().filter_map(|other| self.writer(*other));
+                writes.any(|write| write.seen().contains(value))
             };
             company[read.seen().first()?].iter().copied().find(|value| {
                 read.seen().iter().all(|other| other != value && company[other].contains(value))
                     && self.writer(*value).is_some_and(is_due)
-                    && !may_be_replaced(value)
+                    && !is_replaced(value)
             })
         };
         reads.iter().map(missing).collect()
