@@ -29,7 +29,9 @@ fn only_a_release_can_be_asked_for_and_the_last_one_is_the_default() {
     let shell = Shell::new();
     let error = shell.quorate_as("7e51d24", "workloads").ends(254).err;
     assert!(
-        error.contains("found `7e51d24`; expected dff405d, 7e51d23, 6f2761d, a3ca010 or 5447476"),
+        error.contains(
+            "found `7e51d24`; expected dff405d, 7e51d23, 6f2761d, a3ca010, 5447476 or ccf41c1"
+        ),
         "{error}"
     );
     for call in

@@ -11,7 +11,8 @@ use super::shell::read_json;
 use super::{Called, Shell, project};
 
 const ABD: &str = "workloads/first-steps/majority-abd.toml";
-pub(super) const RELEASES: [&str; 5] = ["dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476"];
+pub(super) const RELEASES: [&str; 6] =
+    ["dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476", "ccf41c1"];
 
 impl Shell {
     /// Runs the program with `QUORATE_COMPAT` set to a release, or empty.

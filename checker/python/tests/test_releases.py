@@ -41,7 +41,7 @@ def assert_same(result, stored):
 
 
 def test_the_first_releases_are_tested():
-    assert {"dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476"} <= set(RELEASES)
+    assert {"dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476", "ccf41c1"} <= set(RELEASES)
     stored = (PICKLES / "dff405d.pickle").read_bytes()
     assert [old for old in RENAMED if old.encode() not in stored] == []
 

@@ -20,6 +20,8 @@ pub enum Release {
     Fourth,
     /// 5447476.
     Fifth,
+    /// ccf41c1, or 0.3.0.
+    Sixth,
     /// This one, which is the default.
     Current,
 }
@@ -29,7 +31,8 @@ static ASKED: LazyLock<Result<Release, String>> = LazyLock::new(|| {
 });
 
 impl Release {
-    const ALL: [Self; 5] = [Self::First, Self::Second, Self::Third, Self::Fourth, Self::Fifth];
+    const ALL: [Self; 6] =
+        [Self::First, Self::Second, Self::Third, Self::Fourth, Self::Fifth, Self::Sixth];
 
     fn commit(self) -> &'static str {
         match self {
@@ -38,6 +41,7 @@ impl Release {
             Self::Third => "6f2761d",
             Self::Fourth => "a3ca010",
             Self::Fifth => "5447476",
+            Self::Sixth => "ccf41c1",
             Self::Current => "",
         }
     }

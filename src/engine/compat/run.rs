@@ -14,7 +14,7 @@ pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
 })];
 
 /// The hashes of the script and the style in the `report.html` of each release, which `serve` lets run.
-pub const REPORT_FINGERPRINTS: [[&str; 2]; 4] = [
+pub const REPORT_FINGERPRINTS: [[&str; 2]; 5] = [
     // dff405d
     [
         "sha256-o1JCG3kA+0QkWp8TDGOCOMYwkkLsw20aRDq8EtHhn1Y=",
@@ -34,6 +34,11 @@ pub const REPORT_FINGERPRINTS: [[&str; 2]; 4] = [
     [
         "sha256-vTX9Xau4ec6GlF94d36YTbxevwgPSzYcvouyxOR7pko=",
         "sha256-fmVLDA+HxORg5bOwDyrZppzo+Ej0o+w4AHnQOH2tvoQ=",
+    ],
+    // ccf41c1
+    [
+        "sha256-vHAf/aO6lqnwI34g98qhafYbKlez0XHnYTY2H+9fyu0=",
+        "sha256-1EW49k7afqV+hdTvYWiPxpeSK5WXQUvwM/BEmoNm3H0=",
     ],
 ];
 

@@ -58,7 +58,7 @@ pub(crate) fn comparison_columns(columns: &[&'static str]) -> Vec<(&'static str,
             headings.truncate(zone + 1);
             headings[5..].rotate_right(1);
         }
-        release @ (Release::Third | Release::Fourth | Release::Fifth | Release::Current) => {
+        release => {
             if release < Release::Fifth {
                 headings.truncate(place("t_visibility_ns").unwrap_or(usize::MAX));
             }
