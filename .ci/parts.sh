@@ -143,6 +143,9 @@ step_connect() {
         install_systems etcd
         retry "$venv/bin/pip" install cassandra-driver==3.30.1
     fi
+    if [[ $1 = room ]]; then
+        install_systems etcd mongodb
+    fi
     if [[ $1 = settings ]]; then
         install_systems etcd mongodb postgresql
     fi

@@ -16,6 +16,7 @@ use super::Exit;
 use super::compare::Calibration;
 use super::connect::{TlsArgs, discover_for_test};
 use super::files::{Kind, OutputFile};
+use super::fit::AllowFullArgs;
 use super::interrupt::Interrupt;
 use super::number::number_in;
 use super::output::OutputArgs;
@@ -43,6 +44,8 @@ pub(super) struct MeasureArgs {
     connect: String,
     #[command(flatten)]
     tls: TlsArgs,
+    #[command(flatten)]
+    allow_full: AllowFullArgs,
     /// Consistency level or mode of reads, as for `quorate run --connect`.
     #[arg(long, value_name = "LEVEL")]
     read: Option<String>,
@@ -176,12 +179,14 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     if existing.real.system.test_data.is_some_and(|data| data.variants().is_empty()) {
         args.choice(&existing)?;
     }
-    let existing = discover_for_test(&existing, false)?;
+    let mut existing = discover_for_test(&existing, false)?;
+    existing.real.spec_mut().allows_full = args.allow_full.allow_full;
     let choice = args.choice(&existing)?;
     let (from, zones) = args.zones(&existing)?;
     let mut file = workloads::File::default();
     file.apply_overrides(Overrides { connect: Some(args.connect.clone()), ..Overrides::default() });
     args.tls.set_up(&mut file);
+    args.allow_full.set_up(&mut file);
     file.use_discovered(existing.clone());
     let probes = args.save_model.as_ref().map(|_| Calibration::of(file, &from)).transpose()?;
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;

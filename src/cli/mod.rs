@@ -20,6 +20,7 @@ mod explain;
 mod failure;
 mod failure_page;
 mod files;
+mod fit;
 mod grammar;
 mod help;
 mod init;

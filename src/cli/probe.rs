@@ -142,6 +142,7 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
             return Ok(exit);
         }
         required = resolved.required.as_ref().map(quorate_output::report::Required::of);
+        super::fit::require_room(&plan.workload, 1)?;
         plans.push((prepare_machine(&plan)?, plan));
     }
     let (interrupt, mut all) = (Interrupt::listen()?, Vec::new());
@@ -182,6 +183,7 @@ fn plan_text(plan: &Plan) -> String {
             "outage",
             "The cluster loses its quorum several times, for all its clients. Each fault ends even if Quorate is killed.",
         );
+        text += &super::fit::planned_room(existing, &plan.workload.volume());
     }
     text
 }

@@ -190,6 +190,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         return measure_levels(args.clone());
     }
     args.measuring.tls.refuse()?;
+    args.measuring.allow_full.refuse()?;
     let interrupt = Interrupt::listen()?;
     let _limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
     let (deployment, question, workload) = args.question()?;

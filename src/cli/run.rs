@@ -45,7 +45,7 @@ const EXAMPLES: &str = "Examples:
       a simulated Cassandra, whose reads are stale with these settings
   quorate run --system etcd --nemesis partition,kill --duration 20s
       the real etcd, started on this machine
-  quorate run --connect etcd://10.0.0.1 --dry-run
+  quorate run --connect etcd://127.0.0.1 --dry-run
       a cluster that already runs; without --dry-run, it is tested
   quorate run
       the default: majority quorums under partitions and crashes
@@ -201,13 +201,14 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         workload.need_registers("--until-violation")?;
     }
     if args.target.dry_run {
-        return plan(&workload);
+        return plan(&workload, 1);
     }
     let test = args.target.test(&resolved);
     if let Some(exit) = test.report_obstacle("run", &args.ci, args.output)? {
         return Ok(exit);
     }
     prepare_machine(args, &workload, seed, world)?;
+    super::fit::require_room(&workload, 1)?;
     let interrupt = Interrupt::listen()?;
     let info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
     let dir = RunDir::create(&args.store, &workload.name, &info)?;

@@ -19,6 +19,7 @@ use quorate_output::report::entry;
 
 use super::connect::{TlsArgs, discover_for_test};
 use super::database::DatabaseArgs;
+use super::fit::{AllowFullArgs, planned_room};
 use super::latencies::{apply, measured};
 use super::locate::ContainerArgs;
 use super::number::{number, rate};
@@ -50,7 +51,7 @@ pub(super) struct TargetArgs {
     /// Fail if clients of a cluster that already runs go longer than this without a successful read, or write.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_downtime: Option<Nanos>,
-    /// With --connect: print what would be done, and do nothing.
+    /// With --connect: print what would be done, and whether the load fits. It writes nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
     /// How to inject faults into a cluster that already runs: docker, podman, systemd or chaos-mesh. A workload file can
@@ -59,6 +60,8 @@ pub(super) struct TargetArgs {
     commands: Option<String>,
     #[command(flatten)]
     tls: TlsArgs,
+    #[command(flatten)]
+    allow_full: AllowFullArgs,
     /// A program that replaces Quorate's client of a real cluster, such as one with your own driver. With
     /// --connect tcp://HOST:PORT,HOST:PORT, the store can be any. See docs/your-store.md.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "maelstrom"])]
@@ -323,6 +326,10 @@ impl TargetArgs {
         file.set_of_system("client", "--client", self.client.clone());
         file.set_of_system("promise", "--consistency", promise);
         self.tls.set_up(file);
+        if !has_system {
+            self.allow_full.refuse()?;
+        }
+        self.allow_full.set_up(file);
         if self.max_downtime.is_some() && !has_system {
             bail!(
                 "--max-downtime applies to a cluster that already runs; expected --connect, --compose or --kubernetes"
@@ -436,8 +443,8 @@ pub(super) fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
     }
 }
 
-/// Prints what a run would do in a cluster that already runs.
-pub(super) fn plan(workload: &RunSpec) -> Result<Exit> {
+/// Prints what each of so many runs would do in a cluster that already runs.
+pub(super) fn plan(workload: &RunSpec, runs: u64) -> Result<Exit> {
     let Some(existing) = workload.existing() else {
         bail!("--dry-run only applies to a cluster that already runs; expected --connect as well");
     };
@@ -459,7 +466,7 @@ pub(super) fn plan(workload: &RunSpec) -> Result<Exit> {
         entry(
             &mut text,
             "create",
-            &format!("{home}; remove this at the end, and touch no other data"),
+            &format!("{home}; remove this at the end, and write no other data"),
         );
     }
     if let Some(choice) = workload.real() {
@@ -499,6 +506,7 @@ pub(super) fn plan(workload: &RunSpec) -> Result<Exit> {
     } else {
         entry(&mut text, "faults reach", &super::reach::planned(existing));
     }
+    text += &planned_room(existing, &workload.volume().repeated(runs));
     print(&text)?;
     Ok(Exit::AsExpected)
 }

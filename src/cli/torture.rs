@@ -358,9 +358,12 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let (workloads, origins): (_, Vec<_>) = workloads.into_iter().unzip();
     let mut plan = args.plan(workloads)?;
     if args.target.dry_run {
-        return dry_run(args, plan);
+        return dry_run(args, &plan);
     }
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
+    for workload in &plan.workloads {
+        super::fit::require_room(workload, most_runs(args, &plan, workload))?;
+    }
     if real.is_none() {
         super::room::ensure_for_jobs(args.jobs())?;
         if args.target.names_faults() {
@@ -439,11 +442,18 @@ fn ensure_new_seeds(args: &TortureArgs, nights: &Nights) -> Result<()> {
 }
 
 /// Prints what each workload would do.
-fn dry_run(args: &TortureArgs, plan: Plan) -> Result<Exit> {
-    plan.workloads.into_iter().try_fold(Exit::AsExpected, |_, mut workload| {
+fn dry_run(args: &TortureArgs, plan: &Plan) -> Result<Exit> {
+    for mut workload in plan.workloads.clone() {
         workload.clients.time_limit = args.run_time.unwrap_or(workload.clients.time_limit);
-        target::plan(&workload)
-    })
+        target::plan(&workload, most_runs(args, plan, &workload))?;
+    }
+    Ok(Exit::AsExpected)
+}
+
+/// The most runs that the campaign can make, if all are as long as those of this workload.
+fn most_runs(args: &TortureArgs, plan: &Plan, workload: &RunSpec) -> u64 {
+    let in_time = args.time.map(|time| time.div_ceil(workload.clients.time_limit.max(1)));
+    plan.trial_count().into_iter().chain(in_time).min().unwrap_or(1)
 }
 
 /// The description of the store in `dir`, with tonight's label. Runs with different labels must not share a store.

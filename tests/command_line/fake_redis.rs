@@ -20,6 +20,10 @@ struct State {
     /// The values by key and field; a string has an empty field.
     values: BTreeMap<(String, String), String>,
     executed: BTreeSet<(usize, String)>,
+    /// Further fields of INFO, separated by spaces.
+    memory: String,
+    /// Those that replace them after so many more writes.
+    later_memory: Option<(u32, String)>,
 }
 
 impl FakeRedis {
@@ -53,6 +57,16 @@ impl FakeRedis {
             .contains(&(node, command.to_owned()))
     }
 
+    /// Sets further fields of INFO, such as `maxmemory:1000 used_memory:10`.
+    pub(crate) fn set_memory(&self, fields: &str) {
+        fields.clone_into(&mut self.state.lock().expect("no thread has panicked").memory);
+    }
+
+    pub(crate) fn set_memory_after(&self, writes: u32, fields: &str) {
+        self.state.lock().expect("no thread has panicked").later_memory =
+            Some((writes, fields.to_owned()));
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.state.lock().expect("no thread has panicked").values.is_empty()
     }
@@ -72,12 +86,19 @@ impl FakeRedis {
         if self.denied.contains(&words[0]) {
             return "-NOPERM this user has no permissions to run the command\r\n".to_owned();
         }
-        let State { values, executed } = &mut *self.state.lock().expect("no thread has panicked");
+        let State { values, executed, memory, later_memory } =
+            &mut *self.state.lock().expect("no thread has panicked");
         executed.insert((node, words[0].to_owned()));
         let place = |key: &str, field: &[&str]| (key.to_owned(), field.concat());
+        if let ("HSET", Some((writes, later))) = (words[0], later_memory) {
+            *writes = writes.saturating_sub(1);
+            if *writes == 0 {
+                memory.clone_from(later);
+            }
+        }
         match *words {
             ["SET" | "HSET" | "DEL", ..] if node > 0 => "-READONLY it is a replica\r\n".to_owned(),
-            ["INFO", ..] => bulk(&self.info(node)),
+            ["INFO", ..] => bulk(&self.info(node, memory)),
             ["GET" | "HGET", key, ref field @ ..] => {
                 values.get(&place(key, field)).map_or("$-1\r\n".to_owned(), |value| bulk(value))
             }
@@ -100,9 +121,9 @@ impl FakeRedis {
         }
     }
 
-    fn info(&self, node: usize) -> String {
+    fn info(&self, node: usize, memory: &str) -> String {
         let mut fields = vec![format!(
-            "redis_version:7.2.0 run_id:server{node} master_replid:history aof_enabled:1"
+            "redis_version:7.2.0 run_id:server{node} master_replid:history aof_enabled:1 {memory}"
         )];
         if node == 0 {
             fields.push(format!("role:master connected_slaves:{}", self.ports.len() - 1));

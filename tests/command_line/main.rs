@@ -77,6 +77,8 @@ mod releases;
 #[cfg(unix)]
 mod renderers;
 mod repositories;
+#[cfg(unix)]
+mod room;
 #[path = "../common/runbooks.rs"]
 mod runbooks;
 mod runs;

@@ -17,6 +17,7 @@ fn comparison(redis: &FakeRedis) -> String {
 #[test]
 fn shards_send_the_operations_of_one_process_and_only_all_together_pass() {
     let (shell, redis) = (Shell::new(), FakeRedis::start(1, &[]));
+    redis.set_memory("maxmemory:100000000");
     let command = comparison(&redis);
     let shards = [3, 1, 2].map(|number| {
         shell

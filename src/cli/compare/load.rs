@@ -26,6 +26,10 @@ const REAL_KEYS: [u32; 2] = [10, 1000];
 const TOPICS: u32 = 3;
 const TOPICS_MOST: u32 = 64;
 const PRELOAD_MOST: u32 = 500_000_000;
+/// The most bytes of all preloaded values.
+const PRELOAD_BYTES_MOST: u64 = 1_000_000_000_000;
+/// The longest time that the rate of a preload may imply, as for every duration.
+const PRELOAD_DAYS_MOST: u64 = 30;
 /// The most keys of a workload.
 const KEYS_MOST: u32 = 10_000_000;
 /// Others may use a cluster that already runs.
@@ -210,11 +214,30 @@ impl TrafficArgs {
             }
         }
         let is_existing = plan.rows.iter().any(|row| row.workload.target.is_existing());
-        let rate = self.preload_rate.or(is_existing.then_some(PRELOAD_RATE)).map(f64::from);
+        let rate = self.preload_rate.or(is_existing.then_some(PRELOAD_RATE));
+        self.preload.map_or(Ok(()), |keys| check_preload(keys, self.value_size, rate))?;
+        let rate = rate.map(f64::from);
         (plan.preload, plan.is_token_aware) =
             (self.preload.map(|keys| Preload { keys, rate }), self.token_aware);
         Ok(())
     }
+}
+
+/// Fails if a preload is beyond the limits of size or time.
+fn check_preload(keys: u32, value_size: Option<u32>, rate: Option<u32>) -> Result<()> {
+    let bytes = u64::from(keys) * u64::from(value_size.unwrap_or(0));
+    if bytes > PRELOAD_BYTES_MOST {
+        bail!(
+            "--preload {keys}: its values take {bytes} bytes; expected at most {PRELOAD_BYTES_MOST}, with fewer keys or a lower --value-size"
+        );
+    }
+    let days = rate.map_or(0, |rate| u64::from(keys).div_ceil(86_400 * u64::from(rate)));
+    if days > PRELOAD_DAYS_MOST {
+        bail!(
+            "--preload {keys}: that takes {days} days; expected at most {PRELOAD_DAYS_MOST} days, with fewer keys or a higher --preload-rate"
+        );
+    }
+    Ok(())
 }
 
 impl LoadArgs {

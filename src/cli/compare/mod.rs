@@ -36,6 +36,7 @@ use self::simulated::Sizes;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, Factors};
 use super::files::{Kind, OutputFile};
+use super::fit::AllowFullArgs;
 use super::latencies::measured;
 use super::locate::ContainerArgs;
 use super::number::{number, number_in};
@@ -54,7 +55,7 @@ const EXAMPLES: &str = "Examples:
   quorate compare --like cassandra --rf 3 --read ONE,QUORUM,ALL \\
     --write ONE,QUORUM --ycsb b --html compare.html
       the levels of a simulated database, with a page to share
-  quorate compare --connect cassandra://10.0.0.1 --read ONE,QUORUM \\
+  quorate compare --connect cassandra://127.0.0.1 --read ONE,QUORUM \\
     --write ONE,QUORUM --dry-run
       the same on a cluster that already runs; without --dry-run, it is measured
   quorate compare --like kafka --write 1,all --min-insync 1,2 --rf 3 \\
@@ -126,7 +127,7 @@ pub(super) struct CompareArgs {
     connect: Option<String>,
     #[command(flatten)]
     containers: ContainerArgs,
-    /// Print what would be measured, and do nothing.
+    /// Print what would be measured, and whether the load fits into a cluster that already runs. It writes nothing.
     #[arg(long, conflicts_with = "json")]
     dry_run: bool,
     /// How to cut off or stop a node of a cluster that already runs: docker, podman, systemd or chaos-mesh.
@@ -134,6 +135,8 @@ pub(super) struct CompareArgs {
     commands: Option<String>,
     #[command(flatten)]
     tls: TlsArgs,
+    #[command(flatten)]
+    allow_full: AllowFullArgs,
     /// Replication factors, such as 3 or 3,5, or one by data centre, such as dc1=3,dc2=3.
     #[arg(id = "factors", long = "rf", value_name = "LIST")]
     factors: Option<Factors>,

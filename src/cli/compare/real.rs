@@ -247,6 +247,7 @@ impl CompareArgs {
         let program = self.program.first().map(|path| path.to_string_lossy().into_owned());
         file.set_of_system("program", "--program", program);
         self.tls.set_up(&mut file);
+        self.allow_full.set_up(&mut file);
         let kinds = [
             (Scenario::Partitioned, &FaultKind::PARTITION),
             (Scenario::NodeDown, &FaultKind::CRASH),
@@ -266,7 +267,7 @@ impl CompareArgs {
         // Whatever is wrong without the cluster is found before it is contacted.
         let mut rows = self.rows_of(&file, &plain, latencies, 0)?;
         let plain = match plain.existing() {
-            Some(_) if self.dry_run => return Ok(rows),
+            Some(_) if self.dry_run => plain,
             Some(existing) => {
                 file.use_discovered(discover_for_test(existing, self.has_faults())?);
                 file.to_spec()?
@@ -281,6 +282,7 @@ impl CompareArgs {
             }
         }
         if plain.existing().is_some()
+            && !self.dry_run
             && latencies.is_some()
             && rows[0].iter().all(|row| row.model.is_none())
         {

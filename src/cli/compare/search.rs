@@ -7,6 +7,7 @@ use super::load::{LoadArgs, TrafficArgs};
 use super::{CompareArgs, ReportArgs, compare, parsed};
 use crate::cli::Exit;
 use crate::cli::connect::TlsArgs;
+use crate::cli::fit::AllowFullArgs;
 use crate::cli::recommend::RecommendArgs;
 use crate::cli::requirements::model;
 
@@ -21,6 +22,8 @@ pub(in crate::cli) struct MeasuringArgs {
     connect: Option<String>,
     #[command(flatten)]
     pub(in crate::cli) tls: TlsArgs,
+    #[command(flatten)]
+    pub(in crate::cli) allow_full: AllowFullArgs,
     #[command(flatten)]
     pub(in crate::cli) traffic: TrafficArgs,
 }
@@ -45,7 +48,7 @@ pub(in crate::cli) fn measure_levels(args: RecommendArgs) -> Result<Exit> {
         measuring,
         ..
     } = args;
-    let MeasuringArgs { connect, tls, traffic, .. } = measuring;
+    let MeasuringArgs { connect, tls, allow_full, traffic, .. } = measuring;
     for level in [&mut database.read, &mut database.write] {
         level.get_or_insert_with(|| "every".to_owned());
     }
@@ -57,6 +60,7 @@ pub(in crate::cli) fn measure_levels(args: RecommendArgs) -> Result<Exit> {
         system: system.map(|name| crate::cli::vocabulary::real_name(&name).unwrap_or(name)),
         connect,
         tls,
+        allow_full,
         database,
         load,
         safety,

@@ -17,6 +17,7 @@ use quorate_output::report::{ComparisonReport, HDR_HEADER, command_entry, entry,
 use super::CompareArgs;
 use crate::cli::failure::without_passwords;
 use crate::cli::files::{Kind, OutputFile, after_verdict, is_same_file};
+use crate::cli::fit::planned_room;
 use crate::cli::interrupt::Interrupt;
 use crate::cli::next::{Next, ended, for_requirements};
 use crate::cli::progress::Progress;
@@ -115,7 +116,9 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     let planned =
         Compared { plan, results: &nothing, regressions: None, provenance: Some(&provenance) };
     if args.dry_run {
-        print(&ComparisonReport(planned).plan_as_text())?;
+        let existing = plan.rows.first().and_then(|row| row.workload.existing());
+        let room = existing.map(|existing| planned_room(existing, &plan.volume()));
+        print(&(ComparisonReport(planned).plan_as_text() + &room.unwrap_or_default()))?;
         return Ok(Exit::AsExpected);
     }
     // If this shard is killed, the merge can tell.

@@ -137,6 +137,7 @@ impl CompareArgs {
         nodes: Option<NodeModel>,
     ) -> Result<Vec<Row>> {
         self.tls.refuse()?;
+        self.allow_full.refuse()?;
         let base = with_limits(base, measured);
         let has_database = self.database.is_named(self.like.as_deref());
         let has_protocols = !self.protocol.is_empty() || self.r.is_some() || self.w.is_some();

@@ -33,7 +33,7 @@ const SUBJECTS: [(&str, &str); 21] = [
     ),
     (
         "Cluster that already runs",
-        "context helper_image allow_outage max_downtime dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
+        "context helper_image allow_outage allow_full max_downtime dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
     ),
     (
         "Requirements",

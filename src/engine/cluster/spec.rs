@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use super::own_server::{ErrorRule, OwnServer};
 use super::site::Site;
@@ -42,6 +42,8 @@ pub struct ClusterSpec {
     pub(crate) is_read_only: bool,
     /// Whether another process creates and removes the test data.
     pub(crate) is_guest: bool,
+    /// Whether a load may fill a cluster that already runs, or make it evict.
+    pub allows_full: bool,
     /// What a cluster that already runs has reported.
     pub discovered: Option<Discovered>,
     pub(crate) observed: Observed,
@@ -113,6 +115,8 @@ pub(crate) struct Observed {
     pub(crate) fails_on_missing_keys: OnceLock<()>,
     /// Set once a node has sent a client to another one.
     pub(crate) was_redirected: OnceLock<()>,
+    /// The text of the last error that a node has sent to a client, if the client keeps texts.
+    pub(crate) last_error: Arc<Mutex<String>>,
 }
 
 /// Clusters are equal if they were given and discovered alike, however they are reached and whatever their runs have shown.
@@ -135,6 +139,7 @@ impl PartialEq for ClusterSpec {
             site: _,
             is_read_only: _,
             is_guest: _,
+            allows_full: _,
             observed: _,
         } = self;
         (nodes, replicas, discovered) == (&other.nodes, &other.replicas, &other.discovered)
@@ -200,6 +205,9 @@ impl ClusterSpec {
     /// What an error with this text means: what the user says, or else what the table of the system says. An unknown error
     /// keeps its text.
     pub(crate) fn meaning(&self, in_table: &'static KnownError, text: &str) -> &'static KnownError {
+        if let Ok(mut last) = self.observed.last_error.try_lock() {
+            text.clone_into(&mut last);
+        }
         self.classified(text).unwrap_or_else(|| {
             if *in_table == KnownError::UNKNOWN { in_table.with_text(text) } else { in_table }
         })

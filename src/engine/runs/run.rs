@@ -17,8 +17,8 @@ pub use faults::FaultWindow;
 pub(crate) use faults::{COUNTED_KINDS, Faults};
 pub use runner::LostWrites;
 pub(crate) use runner::{
-    Ended, FirstValues, Load, Observed, Routing, Served, SimulatedRun, count_lost_writes, offer,
-    preload,
+    Ended, FirstValues, Load, Observed, Routing, Served, SimulatedRun, Stall, count_lost_writes,
+    offer, preload,
 };
 pub use runner::{FinalReads, Recovery};
 

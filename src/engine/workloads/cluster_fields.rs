@@ -17,7 +17,8 @@ use crate::support::toml_text::TomlText as _;
 use crate::support::wording::list;
 
 /// Their names.
-pub(super) const FIELDS: [&str; 5] = ["program", "rf", "node", "settings", "delay_links"];
+pub(super) const FIELDS: [&str; 6] =
+    ["program", "rf", "node", "settings", "delay_links", "allow_full"];
 
 /// A system, and the release to run instead of the usual one.
 pub(super) type Selected = (&'static System, Option<String>);
@@ -137,6 +138,7 @@ pub(super) fn read(
         // The workload is stored with the run, and may be repeated from another folder.
         spec.programs.path = Some(std::path::absolute(&value).unwrap_or(value));
     }
+    spec.allows_full = file.get_or("system.allow_full", false)?;
     spec.delays_links = file.get_or("system.delay_links", false)?;
     if let Some(Field { value, place }) = file.get::<toml::Value>("system.rf")? {
         let replicas: Result<Replication, String> = text(&value).parse();
@@ -325,6 +327,9 @@ pub(super) fn write(real: &RealCluster, is_started: bool, out: &mut String) {
     }
     if spec.delays_links {
         out.field("delay_links", true);
+    }
+    if spec.allows_full {
+        out.field("allow_full", true);
     }
     let mut settings = servers::server_settings(real);
     settings.extend(spec.settings.clone());

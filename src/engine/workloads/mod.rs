@@ -37,6 +37,7 @@ mod symptom;
 mod system;
 mod tls;
 mod variation;
+mod volume;
 mod write;
 
 use std::fmt;

@@ -96,6 +96,7 @@ impl RunSpec {
             node_names: &self.node_names,
             hazards: self.hazards_to_prepare(),
             clients: self.clients.count,
+            volume: self.volume(),
             is_plain_load: self.nemesis.is_empty()
                 && self.clients.registers.object == Object::Register,
             settings: &self.sim,

@@ -110,6 +110,7 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
             "system.tls_cert",
             "system.tls_key",
             "system.tls_skip_hostname",
+            "system.allow_full",
         ];
         let sql = sql.iter().map(String::as_str).filter(|_| file.place("server.start").is_none());
         let given = file.first(commands.chain(others).chain(sql));

@@ -72,6 +72,11 @@ pub trait World {
         None
     }
 
+    /// Fails if a cluster that already runs has evicted keys or raised an alarm, up to this very moment.
+    fn confirm_room(&mut self) -> Result<(), WorldError> {
+        Ok(())
+    }
+
     /// The current leader, if the system reports one.
     fn leader(&mut self) -> Option<NodeId> {
         None

@@ -23,6 +23,7 @@ pub mod shards;
 mod sweep;
 pub mod verdict;
 mod visibility;
+mod volume;
 mod write_back;
 
 pub use advice::Advice;

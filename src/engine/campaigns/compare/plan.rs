@@ -320,6 +320,14 @@ impl Benchmark {
         (runs, ops.div_ceil(runs).max(1))
     }
 
+    /// The unmeasured operations with which a run begins.
+    pub(super) fn warm_up_ops(&self, row: &Row, rate: f64) -> u64 {
+        match self.warm_up.or(self.is_real().then_some(REAL_WARM_UP)) {
+            Some(time) => ((rate * time as f64 / SECOND as f64) as u64).min(ops_most(row) / 2),
+            None => self.runs(row, rate).1 / 10,
+        }
+    }
+
     /// The workload and the load of a run, whose keys begin at 0.
     pub(super) fn load(&self, trial: &Trial<'_>) -> (RunSpec, Load) {
         let Trial { row, scenario, rate, seed, .. } = *trial;
@@ -329,10 +337,7 @@ impl Benchmark {
         }
         let (is_real, timeout) = (self.is_real(), workload.sim.timeout);
         let ops = self.runs(row, rate).1;
-        let warm_up = match self.warm_up.or(is_real.then_some(REAL_WARM_UP)) {
-            Some(time) => ((rate * time as f64 / SECOND as f64) as u64).min(ops_most(row) / 2),
-            None => ops / 10,
-        };
+        let warm_up = self.warm_up_ops(row, rate);
         // Only final reads show whether replicas converge, and whether a weak level has lost writes.
         let needs_final_reads = workload.durability().needs_final_reads()
             || workload.promise().condition.consistencies().contains(&Consistency::Convergence);

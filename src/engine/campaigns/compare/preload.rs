@@ -8,10 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use super::Benchmark;
 use super::plan::Trial;
+use crate::databases::live::RealCluster;
+use crate::model::client::Response;
 use crate::model::generator::{Arrivals, Writers};
 use crate::model::protocol::Key;
-use crate::runs::run::{FirstValues, Load, RunError, preload};
-use crate::support::time::{Nanos, SECOND};
+use crate::runs::run::{FirstValues, Load, RunError, Stall, preload};
+use crate::support::time::{Nanos, SECOND, show_duration};
 use crate::worlds::live::{LiveError, Testbed};
 use crate::worlds::{World, WorldError};
 
@@ -25,6 +27,17 @@ pub struct Preload {
     pub keys: Key,
     /// The most writes per second.
     pub rate: Option<f64>,
+}
+
+impl Benchmark {
+    /// The writes per second of this shard, for which the preloading has connections.
+    pub(super) fn preload_rate(&self) -> f64 {
+        self.preload_rate_limit().unwrap_or(FULL_RATE)
+    }
+
+    fn preload_rate_limit(&self) -> Option<f64> {
+        Some(self.preload?.rate? / self.shard.count as f64)
+    }
 }
 
 /// The preloaded keys of a cluster.
@@ -56,11 +69,8 @@ impl PreloadedKeys {
         watch: &(dyn Fn(Key) -> bool + Sync),
     ) -> Result<Self, RunError> {
         let (mut workload, load) = plan.load(&trial);
-        let rate = plan
-            .preload
-            .and_then(|preload| preload.rate)
-            .map(|rate| rate / plan.shard.count as f64);
-        workload.clients.count = plan.connections(trial.row, rate.unwrap_or(FULL_RATE));
+        let rate = plan.preload_rate_limit();
+        workload.clients.count = plan.connections(trial.row, plan.preload_rate());
         workload.clients.registers.writers = Writers::All;
         let write_all = |world: &mut dyn World| {
             let mut written = Self { end: keys.end, unsettled: BTreeSet::new() };
@@ -80,12 +90,8 @@ impl PreloadedKeys {
                 if !watch(done + count) {
                     break;
                 }
-                if batch.missing > 0 {
-                    let problem = format!(
-                        "{} of the first {} keys could not be written; expected room for them, or a lower --preload-rate",
-                        batch.missing,
-                        done + count
-                    );
+                if let Some(stall) = &batch.stall {
+                    let problem = stalled(stall, done + count, super::real::system(trial.row));
                     return Err(WorldError::from(LiveError::SetUp {
                         what: "the preloaded data",
                         error: io::Error::other(problem),
@@ -102,6 +108,25 @@ impl PreloadedKeys {
             .map_err(WorldError::from)?
             .0
     }
+}
+
+/// Why the first `tried` keys are incomplete, in the words of the store.
+fn stalled(stall: &Stall, tried: Key, real: &RealCluster) -> String {
+    let text = real.spec().observed.last_error.lock().map(|text| text.clone()).unwrap_or_default();
+    let cause = match &stall.last_response {
+        Some(Response::Error(_)) if !text.is_empty() => {
+            format!("got the error \"{}\"", text.trim())
+        }
+        Some(Response::Error(error)) => format!("got the error {} ({})", error.name, error.pattern),
+        Some(Response::TimedOut) => "got no answer in time".to_owned(),
+        Some(Response::Refused | Response::ConnectionLost) => "had no connection".to_owned(),
+        _ => "was refused".to_owned(),
+    };
+    format!(
+        "no write has succeeded for {}, and {} of the first {tried} keys are missing. The last write {cause}",
+        show_duration(stall.duration / SECOND * SECOND),
+        stall.missing
+    )
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use crate::model::protocol::{Key, NodeId};
 use crate::runs::run::{Faults, FirstValues, RunError, offer};
 use crate::support::machine;
 use crate::support::time::Nanos;
-use crate::worlds::live::{LiveError, RunPaths, Testbed, remove_registers};
+use crate::worlds::live::{Fit, LiveError, RunPaths, Testbed, remove_registers};
 use crate::worlds::{World, WorldError, WorldKind};
 
 /// Systems prepare their first key when they start.
@@ -107,12 +107,14 @@ impl<'b> BenchmarkCluster<'b> {
         }
     }
 
-    /// Fails if a row needs other settings than a cluster that already runs has, so that no row is measured in vain.
-    pub(super) fn check_settings(&self) -> Result<(), LiveError> {
+    /// Fails if a row needs other settings than a cluster that already runs has, or if the whole load does not fit there.
+    /// So no row is measured in vain.
+    pub(super) fn check_cluster(&self) -> Result<(), LiveError> {
         for existing in self.plan.rows.iter().filter_map(|row| row.workload.existing()) {
             Testbed::check_settings(&self.place, existing)?;
         }
-        Ok(())
+        let existing = self.plan.rows.first().and_then(|row| row.workload.existing());
+        existing.map_or(Ok(()), |existing| Fit::require(existing, &self.plan.volume()))
     }
 
     /// The first row that can have the same cluster as this one.
@@ -213,6 +215,7 @@ impl<'b> BenchmarkCluster<'b> {
         let (run, observed) = ran?;
         // The figures of a cluster that has lost a node are not those of its condition.
         running.testbed.settle().map_err(WorldError::from)?;
+        running.testbed.nodes().confirm_room()?;
         let mut sample = Sample::of(&trial, (&workload, &load), run, &observed, cancel);
         if let Some(sample) = &mut sample {
             sample.blame(&observed, threads);
@@ -266,13 +269,11 @@ impl<'b> BenchmarkCluster<'b> {
             // The first row tends to have the cheapest writes.
             let row = plan.rows.iter().find(|other| can_share(other, row)).unwrap_or(row);
             let trial = Trial { row, scenario, is_awaited: true, ..trial };
-            running.preloaded = PreloadedKeys::write(
-                plan,
-                &running.testbed,
-                trial,
-                next_key..next_key + total,
-                &watch,
-            )?;
+            let keys = next_key..next_key + total;
+            let written = PreloadedKeys::write(plan, &running.testbed, trial, keys, &watch);
+            // A lack of room is the cause of any write that has failed.
+            running.testbed.nodes().confirm_room()?;
+            running.preloaded = written?;
         }
         Ok(())
     }

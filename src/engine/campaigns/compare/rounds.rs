@@ -114,7 +114,7 @@ impl Rounds<'_, '_> {
     fn all(&mut self) -> Result<bool, RunError> {
         let plan = self.plan;
         if let Some(real) = &self.real {
-            real.check_settings().map_err(WorldError::from)?;
+            real.check_cluster().map_err(WorldError::from)?;
         }
         // A real cluster is in one condition at a time.
         let together = if self.real.is_some() { 1 } else { plan.scenarios.len().max(1) };

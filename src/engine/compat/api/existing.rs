@@ -191,9 +191,6 @@ macro_rules! forward_test_data {
         ) -> Pending<Result<Option<String>, String>> {
             self.0.replication(cluster, node)
         }
-        fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-            self.0.remove(cluster, node)
-        }
     };
 }
 
@@ -201,6 +198,10 @@ pub(super) struct TestDataView(pub(super) &'static dyn inner::TestData);
 
 impl TestData for TestDataView {
     forward_test_data!();
+
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        self.0.remove(cluster, node, &inner::Removed::default())
+    }
 
     fn variants(&self) -> &'static [&'static dyn System] {
         Vec::leak(self.0.variants().into_iter().map(|row| view(row, None)).collect())
@@ -223,6 +224,15 @@ pub(super) struct ForeignTestData(pub(super) &'static dyn TestData);
 
 impl inner::TestData for ForeignTestData {
     forward_test_data!();
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &inner::Removed,
+    ) -> Pending<Result<(), String>> {
+        self.0.remove(cluster, node)
+    }
 
     /// The public trait has no marks, so its implementation decides what is its own.
     fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {

@@ -60,6 +60,8 @@ impl Live {
                 node_names,
                 hazards,
                 clients,
+                // The caller decides what its clients write.
+                volume: crate::databases::live::Volume::default(),
                 is_plain_load: false,
                 settings,
                 live,

@@ -37,7 +37,7 @@ mod waiting;
 pub use finish::FinalReads;
 pub use load::LostWrites;
 pub(crate) use load::{
-    Ended, FirstValues, Load, Observed, Routing, Served, count_lost_writes, offer, preload,
+    Ended, FirstValues, Load, Observed, Routing, Served, Stall, count_lost_writes, offer, preload,
 };
 pub use recovery::Recovery;
 pub(crate) use simulated::SimulatedRun;
@@ -298,6 +298,7 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
             self.write_through_each_node(watch)?;
             self.look_for_hang(watch)?;
         }
+        self.world.confirm_room()?;
         self.note_missed_moments();
         let last_round = self
             .timing

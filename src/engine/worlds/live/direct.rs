@@ -13,11 +13,12 @@ use super::PULSE;
 use super::alarm::Alarm;
 use super::background::Background;
 use super::clients::{keep_a_timer, serve};
+use super::existing::Halt;
 use crate::model::client::{Client, Operation, Request};
 use crate::model::nemesis::Change;
 use crate::model::protocol::NodeId;
 use crate::support::time::Nanos;
-use crate::worlds::{Completion, Traffic, World};
+use crate::worlds::{Completion, Traffic, World, WorldError};
 
 /// The clients of a run.
 #[derive(Debug)]
@@ -30,6 +31,8 @@ pub(super) struct Direct {
     alarm: Alarm,
     runtime: Runtime,
     _helpers: Vec<Background>,
+    /// Ends the run if the cluster is short of room.
+    pub(super) halt: Halt,
 }
 
 impl Direct {
@@ -68,6 +71,7 @@ impl Direct {
             alarm,
             runtime,
             _helpers: helpers,
+            halt: Halt::default(),
         })
     }
 }
@@ -90,6 +94,9 @@ impl World for Direct {
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
+        if self.halt.is_due() {
+            return None;
+        }
         if let Ok(completion) = self.completions.try_recv() {
             return Some(completion);
         }
@@ -116,6 +123,10 @@ impl World for Direct {
             }
             completion
         })
+    }
+
+    fn failure(&mut self) -> Option<WorldError> {
+        self.halt.error().map(WorldError::from)
     }
 
     fn traffic(&self) -> Traffic {

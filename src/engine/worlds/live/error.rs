@@ -22,7 +22,7 @@ pub enum LiveError {
         error: io::Error,
     },
     /// A part of the environment cannot be set up.
-    #[error("cannot set up {what}: {error}")]
+    #[error("{}", of_set_up(what, error))]
     SetUp {
         /// The part.
         what: &'static str,
@@ -108,7 +108,30 @@ pub enum LiveError {
     },
 }
 
+/// A load does not fit into a cluster that already runs. [`LiveError`] is exported, and cannot get a variant for this.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct NoRoom(String);
+
+fn is_no_room(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(<dyn std::error::Error + Send + Sync>::is::<NoRoom>)
+}
+
+fn of_set_up(what: &str, error: &io::Error) -> String {
+    if is_no_room(error) { error.to_string() } else { format!("cannot set up {what}: {error}") }
+}
+
 impl LiveError {
+    /// A load was refused or stopped, for lack of room.
+    pub(super) fn no_room(problem: String) -> Self {
+        Self::SetUp { what: "the load", error: io::Error::other(NoRoom(problem)) }
+    }
+
+    /// Whether another attempt would harm the cluster.
+    pub(crate) fn is_lack_of_room(&self) -> bool {
+        matches!(self, Self::SetUp { error, .. } if is_no_room(error))
+    }
+
     /// An error of a node with this process.
     pub(super) fn node(node: &str, problem: String, process: Option<&Process>) -> Self {
         let log = process.map_or_else(|| "it is down".to_owned(), Process::log_end);

@@ -3,20 +3,25 @@
 
 mod discovery;
 mod failovers;
+mod fit;
+mod guard;
 mod identities;
 mod located;
 mod measure;
 mod probes;
 mod reach;
+mod removal;
 mod shell;
 
 pub use discovery::Members;
 pub use discovery::discover;
+pub use fit::Fit;
+pub(super) use guard::Halt;
 pub use identities::check_nodes_exist;
 pub use located::{Found, PodFault, Search, current_context};
 pub use measure::NodeLatencies;
 pub use measure::measure;
-pub use reach::{Leftover, remove_registers};
+pub use removal::{Leftover, remove_registers};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -31,13 +36,12 @@ use std::time::{Duration, Instant};
 use quorate_checker::Cancel;
 
 use self::failovers::FailoverCount;
+use self::guard::Guard;
 use self::identities::Identities;
 use self::located::POD_FAULT_MAX;
 use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
-use self::reach::{
-    connect, doctor_command, exists_at_any, from_any, occupied, remove_from_all, repeat,
-    start_cleaner,
-};
+use self::reach::{connect, doctor_command, from_any, occupied, repeat, start_cleaner};
+use self::removal::{exists_at_any, remove_from_all};
 use self::shell::{Variables, Watchdog, shell, start, variables};
 use super::background::Background;
 use super::client_program::ClientFactory;
@@ -50,7 +54,7 @@ use super::{LiveError, LiveSettings, RunPaths};
 use crate::cluster::PublishedPorts;
 use crate::cluster::site::Location;
 use crate::databases::live::facts::Scope;
-use crate::databases::live::{AnyClient, Cluster, Existing, RealCluster, TestData, VERIFY};
+use crate::databases::live::{AnyClient, Cluster, Existing, RealCluster, TestData, VERIFY, Volume};
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::process::Process;
@@ -59,7 +63,7 @@ use crate::worlds::Failovers;
 
 /// The time limit for connecting to a node.
 const MAX_WAIT: Duration = Duration::from_secs(2);
-/// The time limit for creating or removing the registers.
+/// The time limit for creating the registers, and for each page of their removal.
 const CHANGE: Duration = Duration::from_secs(20);
 /// The time limit of a command.
 const COMMAND: Duration = Duration::from_secs(30);
@@ -135,6 +139,7 @@ pub(super) struct ExistingNodes {
     log: PathBuf,
     identities: Identities,
     failovers: FailoverCount,
+    guard: Guard,
     faults: BTreeMap<(Effect, Target), Active>,
     /// Those that the last change has begun.
     new: Vec<(Effect, Target)>,
@@ -157,11 +162,12 @@ pub(super) struct ExistingNodes {
 }
 
 impl ExistingNodes {
-    /// Checks that all nodes accept connections, and creates the registers.
+    /// Checks that all nodes accept connections and have room for the load, and creates the registers.
     pub(super) fn start(
         existing: &Existing,
         place: &RunPaths,
         live: LiveSettings,
+        volume: &Volume,
     ) -> Result<Self, LiveError> {
         make_dir(&place.dir.join(LOGS))?;
         let log = place.dir.join(LOGS).join("commands.log");
@@ -182,6 +188,8 @@ impl ExistingNodes {
         if is_owner && exists_at_any(&requests, &cluster, test_data)? {
             return Err(occupied(existing, test_data.home()));
         }
+        let fit = Fit::read(existing, (&cluster, &requests), volume);
+        fit.admit()?;
         let cleaner =
             is_owner.then(|| start_cleaner(existing, &place.program, &log)).transpose()?;
         let mut nodes = Self {
@@ -190,6 +198,7 @@ impl ExistingNodes {
             leaders: Leaders::new(cluster.nodes.len(), LEADER_PAUSE),
             identities: Identities::follow(existing, &cluster),
             failovers: FailoverCount::default(),
+            guard: Guard::start(fit, &requests),
             cluster,
             requests,
             log,
@@ -263,6 +272,11 @@ impl ExistingNodes {
     /// The clients of a run.
     pub(super) fn ready_clients(&self, count: u32, timeouts: super::Timeouts) -> Vec<AnyClient> {
         self.clients.ready((count, timeouts), None, self.cancel)
+    }
+
+    /// For clients that run without these nodes as their world.
+    pub(super) fn halt(&self) -> Halt {
+        self.guard.halt.clone()
     }
 
     pub(super) fn cluster(&self) -> &Arc<Cluster> {
@@ -602,7 +616,11 @@ impl Hosts for ExistingNodes {
 
     fn failure(&mut self) -> Option<LiveError> {
         self.poll();
-        self.failure.take()
+        self.failure.take().or_else(|| self.guard.halt.error())
+    }
+
+    fn confirm_room(&mut self) -> Result<(), LiveError> {
+        self.guard.confirm(&self.requests)
     }
 
     fn leader(&mut self) -> Option<NodeId> {
@@ -646,8 +664,7 @@ impl Drop for ExistingNodes {
             return;
         }
         let test_data = test_data(&self.existing.real);
-        // A node that was killed may still be starting.
-        match repeat(CHANGE, || remove_from_all(&self.requests, &self.cluster, test_data)) {
+        match remove_from_all(&self.requests, &self.cluster, test_data) {
             Ok(()) => self.cleaner.take().into_iter().for_each(Watchdog::dismiss),
             Err(error) => {
                 self.cleaner.take().into_iter().for_each(Watchdog::release);

@@ -136,6 +136,11 @@ pub(super) trait Hosts: Debug {
         None
     }
 
+    /// As [`World::confirm_room`](crate::worlds::World::confirm_room).
+    fn confirm_room(&mut self) -> Result<(), LiveError> {
+        Ok(())
+    }
+
     /// The current leader, if the system reports one.
     fn leader(&mut self) -> Option<NodeId> {
         None

@@ -50,7 +50,7 @@ pub(crate) use clients::LONG_TIMEOUT;
 pub(crate) use delay::can_slow_links;
 pub use error::LiveError;
 pub use existing::{
-    Found, Leftover, PodFault, Search, check_nodes_exist, current_context, discover, measure,
+    Fit, Found, Leftover, PodFault, Search, check_nodes_exist, current_context, discover, measure,
     remove_registers,
 };
 pub use existing::{Members, NodeLatencies};
@@ -79,6 +79,7 @@ use self::kept::Nodes;
 use super::servers::Servers;
 use super::sim::SimSettings;
 use super::{Completion, Target, Traffic, TrafficTimeline, World, WorldError, WorldKind};
+use crate::databases::live::Volume;
 use crate::model::client::{Operation, Request, Response};
 use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
@@ -191,6 +192,8 @@ pub(crate) struct LiveSpec<'r> {
     pub(crate) hazards: Hazards,
     /// The number of clients.
     pub(crate) clients: u32,
+    /// What they will write.
+    pub(crate) volume: Volume,
     /// Whether the runner never blocks while clients need their thread: it injects no faults, and no client has a session
     /// to keep alive.
     pub(crate) is_plain_load: bool,
@@ -314,6 +317,10 @@ impl World for Live {
 
     fn failure(&mut self) -> Option<WorldError> {
         self.failure.take().map(WorldError::from)
+    }
+
+    fn confirm_room(&mut self) -> Result<(), WorldError> {
+        Ok(self.hosts.confirm_room()?)
     }
 
     fn invoke(&mut self, process: u32, node: NodeId, operation: Operation) {

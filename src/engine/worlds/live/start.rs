@@ -67,7 +67,7 @@ pub(super) fn nodes_and_clients(
             parts.join(Nodes::Own(Box::new(nodes)), all, 1, Some(&namespace))
         }
         Target::Existing(existing) => {
-            let nodes = ExistingNodes::start(existing, place, live)?;
+            let nodes = ExistingNodes::start(existing, place, live, &spec.volume)?;
             let all = nodes.ready_clients(clients, max_wait);
             let has_costly_login = existing.tls.is_some()
                 || existing.login.as_ref().is_some_and(|login| !login.password.is_empty());

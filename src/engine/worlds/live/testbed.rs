@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use super::background::{Background, enter};
 use super::client_program::ClientFactory;
 use super::direct::Direct;
-use super::existing::ExistingNodes;
+use super::existing::{ExistingNodes, Halt};
 use super::filter::joined;
 use super::hosts::Hosts;
 use super::installed::Installed;
 use super::{Live, LiveError, LiveSpec, RunPaths, make_disks, settings};
 use crate::cluster::endpoint::Access;
-use crate::databases::live::{Cluster, Existing, KeyReplicas, Member, RealCluster};
+use crate::databases::live::{Cluster, Existing, KeyReplicas, Member, RealCluster, Volume};
 use crate::model::promise::Hazards;
 use crate::support::time::Nanos;
 use crate::worlds::World;
@@ -28,6 +28,7 @@ pub(crate) struct Testbed {
     /// That of the clients.
     namespace: Option<String>,
     place: RunPaths,
+    halt: Halt,
 }
 
 impl Testbed {
@@ -37,9 +38,12 @@ impl Testbed {
         let real = target.real().expect("only a real system has a testbed");
 
         let disks = make_disks(&place.dir)?;
+        let mut halt = Halt::default();
         let (cluster, namespace, hosts): (_, _, Box<dyn Hosts>) = match target.existing() {
             Some(existing) => {
-                let nodes = ExistingNodes::start(existing, place, live)?;
+                // The load of all runs has been checked before the first one.
+                let nodes = ExistingNodes::start(existing, place, live, &Volume::default())?;
+                halt = nodes.halt();
                 (Arc::clone(nodes.cluster()), None, Box::new(nodes))
             }
             None => {
@@ -55,7 +59,7 @@ impl Testbed {
             }
         };
         let nodes = super::start::without_clients(disks, super::Nodes::Own(hosts))?;
-        Ok(Self { nodes, cluster, namespace, place: place.clone() })
+        Ok(Self { nodes, cluster, namespace, place: place.clone(), halt })
     }
 
     /// Fails if the servers of a cluster that already runs lack a setting, as a later start would.
@@ -111,6 +115,7 @@ impl Testbed {
             (ClientFactory::new(real.system, &cluster, &self.place.dir), self.namespace.as_deref());
         let clients =
             factory.ready((count, super::Timeouts::alike(timeout)), namespace, self.place.cancel);
+        let halt = self.halt.clone();
         // A thread cannot always return from a namespace.
         let inside = move || {
             enter(namespace)?;
@@ -118,6 +123,7 @@ impl Testbed {
             let (thread_of, timeout) =
                 (|client| client / n % threads, Duration::from_nanos(timeout));
             let mut world = Direct::start(clients, thread_of, namespace, timeout, Instant::now())?;
+            world.halt = halt;
             Ok(work(&mut world))
         };
         let result = thread::scope(|scope| joined(scope.spawn(inside)));

@@ -98,7 +98,7 @@ impl ComparisonReport<'_> {
             entry(
                 &mut out,
                 "create",
-                &format!("{home}; remove this at the end, and touch no other data"),
+                &format!("{home}; remove this at the end, and write no other data"),
             );
         }
         let names = |places: std::ops::Range<usize>| {

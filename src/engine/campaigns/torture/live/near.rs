@@ -155,6 +155,10 @@ impl World for Measured {
         self.world.set_group(process, group);
     }
 
+    fn confirm_room(&mut self) -> Result<(), WorldError> {
+        self.world.confirm_room()
+    }
+
     fn any_leader(&mut self) -> Option<NodeId> {
         self.world.any_leader()
     }

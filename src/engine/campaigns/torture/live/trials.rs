@@ -271,7 +271,11 @@ impl LiveCampaign {
                     let _ = fs::remove_dir_all(dir);
                 }
                 // One slow start must not end a night of runs.
-                Some(error) if has_started.load(Relaxed) && failed_starts == 0 => {
+                Some(error)
+                    if has_started.load(Relaxed)
+                        && failed_starts == 0
+                        && !error.is_lack_of_room() =>
+                {
                     tracing::warn!(
                         "the cluster for seed {seed} did not start, and is started again: {error}"
                     );

@@ -32,7 +32,8 @@ use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Program, Scope, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Setting, Start, TestData,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Removed, Role, Service, Setting, Start,
+    TestData,
 };
 use crate::databases::settings::behaviour::Given;
 use crate::model::promise::Promise;
@@ -284,7 +285,12 @@ impl TestData for Cassandra {
         request(cluster, |cluster| async move { keyspace::is_marked(&cluster, node).await })
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &Removed,
+    ) -> Pending<Result<(), String>> {
         request(cluster, |cluster| async move { keyspace::remove(&cluster, node).await })
     }
 }

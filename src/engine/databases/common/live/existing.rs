@@ -6,8 +6,9 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use super::room::{Gauge, Volume};
 use super::url::{Dialect, MEMBERS, Url};
-use super::{Cluster, Modes, Pending, RealCluster, Statements, System};
+use super::{Cluster, Modes, Pending, RealCluster, Removed, Statements, System};
 use crate::cluster::endpoint::{Login, TlsFiles};
 use crate::cluster::site::Helper;
 use crate::cluster::spec::ClusterSpec;
@@ -89,8 +90,24 @@ pub trait TestData: Sync {
         false
     }
 
-    /// Removes it.
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>>;
+    /// The bytes that a load takes on one node.
+    fn footprint(&self, volume: &Volume, _spec: &ClusterSpec) -> u64 {
+        volume.usual_bytes()
+    }
+
+    /// What reads the free room of a node; `None` if the system does not tell it.
+    fn gauge(&self, _cluster: &Cluster, _node: NodeId) -> Option<Box<dyn Gauge>> {
+        None
+    }
+
+    /// Removes it. If that takes several requests, each one is added to `removed`, and the mark goes last. So a removal that
+    /// was cut short can be continued.
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        removed: &Removed,
+    ) -> Pending<Result<(), String>>;
 }
 
 /// The comment or the value that marks test data. Later releases look for it, so it must not change.

@@ -7,7 +7,7 @@ use super::{FACTS, NoClient, declared};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health};
 use crate::databases::live::{
-    AnyClient, Cluster, Modes, Pending, Role, System, SystemInfo, TestData,
+    AnyClient, Cluster, Modes, Pending, Removed, Role, System, SystemInfo, TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::NodeId;
@@ -65,7 +65,7 @@ impl TestData for Tcp {
         at_once(Ok(false))
     }
 
-    fn remove(&self, _: &Arc<Cluster>, _: NodeId) -> Pending<Result<(), String>> {
+    fn remove(&self, _: &Arc<Cluster>, _: NodeId, _: &Removed) -> Pending<Result<(), String>> {
         at_once(Ok(()))
     }
 }

@@ -22,11 +22,13 @@ use crate::databases::live::install::{Download, Source};
 use crate::databases::live::padding::padded;
 use crate::databases::live::tuning::Changes;
 use crate::databases::live::{
-    Cluster, Dialect, MARK_KEY, Modes, Pending, Role, Service, Start, TestData, is_numbered,
+    Cluster, Dialect, MARK_KEY, Modes, Pending, Removed, Role, Service, Start, TestData,
+    is_numbered,
 };
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
+use crate::support::sort::StableSort as _;
 
 /// Each is a field of an object, with its value as JSON.
 const CHANGES: Changes = Changes {
@@ -275,8 +277,13 @@ impl TestData for Consul {
         )
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        Box::pin(remove_registers(cluster.node(node).endpoint(CLIENTS)))
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        removed: &Removed,
+    ) -> Pending<Result<(), String>> {
+        Box::pin(remove_registers(cluster.node(node).endpoint(CLIENTS), removed.clone()))
     }
 }
 
@@ -300,10 +307,16 @@ async fn names(server: Endpoint) -> Result<(Vec<String>, Vec<String>), String> {
     Ok(names.partition(|name| is_numbered(name, "")))
 }
 
-async fn remove_registers(server: Endpoint) -> Result<(), String> {
-    let (registers, others) = names(server.clone()).await?;
-    for path in if others.is_empty() { vec!["?recurse".to_owned()] } else { registers } {
-        ask_at(server.clone(), Method::DELETE, &path).await?;
+async fn remove_registers(server: Endpoint, removed: Removed) -> Result<(), String> {
+    let (mut registers, others) = names(server.clone()).await?;
+    if others.is_empty() {
+        return ask_at(server, Method::DELETE, "?recurse").await.map(drop);
+    }
+    // The mark has the longest name, and must be removed last.
+    registers.stable_sort_by_key(String::len);
+    for name in registers {
+        ask_at(server.clone(), Method::DELETE, &name).await?;
+        removed.add_page(1);
     }
     Ok(())
 }

@@ -4,6 +4,7 @@ mod discovery;
 mod internals;
 mod keys;
 mod lease;
+mod room;
 
 use std::io;
 use std::process::Command;
@@ -25,7 +26,10 @@ use crate::databases::live::capabilities::{
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::padding::padded;
-use crate::databases::live::{Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData};
+use crate::databases::live::room::{Gauge, Volume};
+use crate::databases::live::{
+    Cluster, Dialect, Modes, Pending, Removed, Role, Service, Start, TestData,
+};
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
@@ -243,8 +247,21 @@ impl TestData for Etcd {
         Box::pin(keys::is_marked(Arc::clone(cluster), node))
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        Box::pin(keys::remove(Arc::clone(cluster), node))
+    fn footprint(&self, volume: &Volume, _spec: &ClusterSpec) -> u64 {
+        room::footprint(volume)
+    }
+
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(room::gauge(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        removed: &Removed,
+    ) -> Pending<Result<(), String>> {
+        Box::pin(keys::remove(Arc::clone(cluster), node, removed.clone()))
     }
 }
 

@@ -7,6 +7,7 @@ mod login;
 mod read_back;
 mod records;
 mod replication;
+mod room;
 mod session;
 mod topics;
 
@@ -24,9 +25,11 @@ use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, L
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::install::{Download, Source};
+use crate::databases::live::room::Gauge;
 use crate::databases::live::tuning::Changes;
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, MARK_KEY, Modes, Pending, Role, Service, Start, TestData,
+    Cluster, DataLossHazard, Dialect, MARK_KEY, Modes, Pending, Removed, Role, Service, Start,
+    TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::{NodeId, Object};
@@ -287,7 +290,16 @@ impl TestData for Kafka {
         })
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(room::gauge(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &Removed,
+    ) -> Pending<Result<(), String>> {
         ask(cluster, node, |mut session, _| async move { topics::remove(&mut session).await })
     }
 }

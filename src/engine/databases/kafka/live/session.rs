@@ -55,6 +55,7 @@ requests! {
     DeleteTopics: DeleteTopicsRequest -> DeleteTopicsResponse,
     DescribeCluster: DescribeClusterRequest -> DescribeClusterResponse,
     DescribeConfigs: DescribeConfigsRequest -> DescribeConfigsResponse,
+    DescribeLogDirs: DescribeLogDirsRequest -> DescribeLogDirsResponse,
     DescribeQuorum: DescribeQuorumRequest -> DescribeQuorumResponse,
     Fetch: FetchRequest -> FetchResponse,
     ListOffsets: ListOffsetsRequest -> ListOffsetsResponse,

@@ -10,7 +10,8 @@ use super::wire::{Failure, batch, is_set};
 use super::{COLLECTION, MongoDb, PORT, PREFERENCES, database, discovery, login, with_connection};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::view::{Discovered, View};
-use crate::databases::live::{Cluster, Dialect, MARK, Pending, TestData, UrlOption};
+use crate::databases::live::room::Gauge;
+use crate::databases::live::{Cluster, Dialect, MARK, Pending, Removed, TestData, UrlOption};
 use crate::model::protocol::NodeId;
 
 const NO_SUCH_COLLECTION: i64 = 26;
@@ -106,7 +107,17 @@ impl TestData for MongoDb {
         })
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        let (server, database) = place(cluster, node);
+        Some(super::room::gauge(server, database))
+    }
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &Removed,
+    ) -> Pending<Result<(), String>> {
         let drop = doc! { "drop": COLLECTION, "writeConcern": { "w": MAJORITY, "wtimeout": 3000 } };
         change(cluster, node, drop, NO_SUCH_COLLECTION)
     }

@@ -7,6 +7,7 @@ mod existing;
 mod internals;
 mod login;
 mod read_back;
+mod room;
 mod wire;
 
 use std::io;

@@ -9,7 +9,7 @@ use super::server::{self, Kind};
 use super::{PRIMARY, Session, discovery, session};
 use crate::cluster::view::{Discovered, View};
 use crate::databases::live::client::Session as _;
-use crate::databases::live::{Cluster, Dialect, MARK, Pending, System, TestData};
+use crate::databases::live::{Cluster, Dialect, MARK, Pending, Removed, System, TestData};
 use crate::model::protocol::NodeId;
 
 pub(super) const PORT: u16 = 3306;
@@ -218,7 +218,12 @@ impl TestData for Registers {
         )
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &Removed,
+    ) -> Pending<Result<(), String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move { once(&cluster, node, async |to| remove(to, &cluster).await).await })
     }

@@ -6,6 +6,7 @@ mod discovery;
 mod internals;
 mod keys;
 mod registers;
+mod room;
 
 use std::io;
 use std::net::SocketAddr;
@@ -30,8 +31,10 @@ use crate::databases::live::capabilities::{
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::install::{Download, Source};
+use crate::databases::live::room::{Gauge, Volume};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, TestData, UrlOption,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Removed, Role, Service, Start, TestData,
+    UrlOption,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::{Condition, Promise};
@@ -393,7 +396,23 @@ impl TestData for Nats {
         pending(bucket::is_marked(Arc::clone(cluster), node))
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    /// An account pays for each replica.
+    fn footprint(&self, volume: &Volume, spec: &ClusterSpec) -> u64 {
+        volume
+            .usual_bytes()
+            .saturating_mul(bucket::replicas_of(spec, spec.nodes.len().max(1)) as u64)
+    }
+
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(room::gauge(cluster.node(node).endpoint(CLIENTS), bucket::replicas(cluster)))
+    }
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &Removed,
+    ) -> Pending<Result<(), String>> {
         pending(bucket::remove(Arc::clone(cluster), node))
     }
 }

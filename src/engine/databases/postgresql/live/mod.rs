@@ -32,7 +32,7 @@ use crate::databases::live::facts::{IsolationMode, Mode, Program, SystemInfo};
 use crate::databases::live::sql::OBJECTS;
 use crate::databases::live::tuning::Changes;
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, MARK, Modes, Pending, Role, Service, Start, TestData,
+    Cluster, DataLossHazard, Dialect, MARK, Modes, Pending, Removed, Role, Service, Start, TestData,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::Promise;
@@ -336,7 +336,12 @@ impl TestData for PostgreSql {
         Box::pin(async move { Ok(comment.await? == MARK) })
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        _: &Removed,
+    ) -> Pending<Result<(), String>> {
         // Standbys that are down remove it when they return.
         let commit = Some(locally(cluster));
         let removed = ask_once(cluster, node, commit, "DROP TABLE IF EXISTS quorate_registers");

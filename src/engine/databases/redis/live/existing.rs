@@ -9,12 +9,14 @@ use super::merge::{self, count};
 use super::server::{ANY, ASYNC, CommandOptions, SERVER, WAIT_MAJORITY, WAIT_ONE, look, rehearsal};
 use super::watchers::MASTER;
 use super::wire::{Command, Reply, command};
-use super::{Redis, RedisCluster, cluster, sentinel, shards, strings};
+use super::{Redis, RedisCluster, cluster, room, sentinel, shards, strings};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
+use crate::databases::live::room::{Gauge, Volume};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, MARK, MARK_KEY, Modes, Pending, System, TestData, UrlOption,
+    Cluster, DataLossHazard, Dialect, MARK, MARK_KEY, Modes, Pending, Removed, System, TestData,
+    UrlOption,
 };
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::NodeId;
@@ -87,11 +89,24 @@ impl TestData for Redis {
         Box::pin(is_marked(Arc::clone(cluster), node))
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    fn footprint(&self, volume: &Volume, spec: &ClusterSpec) -> u64 {
+        room::footprint(volume, spec)
+    }
+
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(room::gauge(server(cluster, node)))
+    }
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        removed: &Removed,
+    ) -> Pending<Result<(), String>> {
         if strings::are_used(cluster.spec()) {
-            return Box::pin(strings::remove(server(cluster, node)));
+            return Box::pin(strings::remove(server(cluster, node), removed.clone()));
         }
-        Box::pin(keys::remove(server(cluster, node)))
+        Box::pin(keys::remove(server(cluster, node), removed.clone()))
     }
 }
 
@@ -162,9 +177,22 @@ impl TestData for RedisCluster {
         Box::pin(is_marked(Arc::clone(cluster), node))
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move { keys::remove_from_shards(&cluster, node).await })
+    fn footprint(&self, volume: &Volume, spec: &ClusterSpec) -> u64 {
+        room::footprint(volume, spec)
+    }
+
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(room::gauge(server(cluster, node)))
+    }
+
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        removed: &Removed,
+    ) -> Pending<Result<(), String>> {
+        let (cluster, removed) = (Arc::clone(cluster), removed.clone());
+        Box::pin(async move { keys::remove_from_shards(&cluster, node, &removed).await })
     }
 }
 

@@ -11,11 +11,14 @@ use super::server::{endpoints, look};
 use super::shards::host_and_port;
 use super::wire::{CommandError, Connection, Reply, command};
 use crate::cluster::endpoint::Endpoint;
-use crate::databases::live::Cluster;
+use crate::databases::live::{Cluster, Removed};
 use crate::model::protocol::{Key, NodeId};
 
 /// The number of hashes: enough for each shard of a cluster to get some.
 pub(crate) const HASHES: Key = 256;
+
+/// The hashes that one round trip removes.
+const HASHES_PER_PAGE: usize = 32;
 
 /// The name of the hash with a register.
 pub(super) fn hash_of(register: Key) -> String {
@@ -86,10 +89,20 @@ async fn end(server: &mut Connection) -> Result<Key, String> {
 async fn remove_from(
     server: &mut Connection,
     keys: &[Key],
+    removed: &Removed,
 ) -> Result<Vec<(Key, Option<String>)>, String> {
     let mut moved = Vec::new();
-    for batch in keys.rchunks(HASHES as usize) {
-        let replies = for_each(server, "DEL", batch.iter().copied()).await?;
+    // DEL blocks the server until a large hash is freed, but not every user may send UNLINK.
+    let mut verb = "UNLINK";
+    for batch in keys.rchunks(HASHES_PER_PAGE) {
+        let mut replies = for_each(server, verb, batch.iter().copied()).await?;
+        let mut errors = replies.iter().filter_map(|reply| reply.as_ref().err());
+        if verb != "DEL" && errors.any(|error| error.code() != "MOVED") {
+            verb = "DEL";
+            replies = for_each(server, verb, batch.iter().copied()).await?;
+        }
+        removed
+            .add_page(replies.iter().filter(|reply| matches!(reply, Ok(Reply::Number(1)))).count());
         for (key, error) in
             batch.iter().zip(replies).filter_map(|(key, one)| Some((key, one.err()?)))
         {
@@ -108,18 +121,28 @@ async fn remove_from(
 }
 
 /// Removes the registers from a primary. Fails on a replica, even if there are none.
-pub(super) async fn remove(server: Endpoint) -> Result<(), String> {
+pub(super) async fn remove(server: Endpoint, removed: Removed) -> Result<(), String> {
     let mut server = look(server).await?;
-    let keys: Vec<Key> = (0..end(&mut server).await?).collect();
-    match remove_from(&mut server, &keys).await?.first() {
-        Some((key, _)) => Err(format!("{} is served elsewhere", name(*key))),
-        None => Ok(()),
+    for keys in in_order_of_removal(end(&mut server).await?) {
+        if let Some((key, _)) = remove_from(&mut server, &keys, &removed).await?.first() {
+            return Err(format!("{} is served elsewhere", name(*key)));
+        }
     }
+    Ok(())
+}
+
+/// The first hash has the mark, so it goes after all others are gone.
+fn in_order_of_removal(end: Key) -> [Vec<Key>; 2] {
+    [(1..end).collect(), vec![0]]
 }
 
 /// Removes the registers from all shards, beginning at one node. Only succeeds once a primary has answered for each key:
 /// a node that is still starting would not admit that it has any.
-pub(super) async fn remove_from_shards(cluster: &Cluster, first: NodeId) -> Result<(), String> {
+pub(super) async fn remove_from_shards(
+    cluster: &Cluster,
+    first: NodeId,
+    removed: &Removed,
+) -> Result<(), String> {
     let others = cluster.ids().filter(|node| *node != first);
     let all = [first].into_iter().chain(others).flat_map(|node| endpoints(cluster, node));
     let (mut servers, mut last, mut failure) = (Vec::new(), HASHES, String::new());
@@ -136,28 +159,43 @@ pub(super) async fn remove_from_shards(cluster: &Cluster, first: NodeId) -> Resu
             Err(error) => failure = error,
         }
     }
+    if servers.is_empty() {
+        return Err(failure);
+    }
+    for keys in in_order_of_removal(last) {
+        remove_from_owners(cluster, &mut servers, keys, removed).await?;
+    }
+    Ok(())
+}
+
+/// Removes each key from the primary of its shard.
+async fn remove_from_owners(
+    cluster: &Cluster,
+    servers: &mut [(Endpoint, Connection)],
+    mut left: Vec<Key>,
+    removed: &Removed,
+) -> Result<(), String> {
     // The nodes of the run come first, since the addresses that the cluster announces may not be reachable from here.
-    let mut left: Vec<Key> = (0..last).collect();
     let mut targets = BTreeMap::<String, Vec<Key>>::new();
-    for (_, server) in &mut servers {
-        let moved = remove_from(server, &left).await?;
+    for (_, server) in &mut *servers {
+        let moved = remove_from(server, &left, removed).await?;
         left = moved.iter().map(|(key, _)| *key).collect();
         targets.clear();
         for (key, target) in moved {
             targets.entry(target.unwrap_or_default()).or_default().push(key);
         }
     }
-    let (by, _) = servers.last().ok_or(failure)?;
+    let Some((by, _)) = servers.last() else { return Ok(()) };
     for (target, keys) in targets {
-        let removed = async {
+        let removal = async {
             let address = redirected(&target, by.address).await?;
             let mut known = cluster.ids().flat_map(|node| endpoints(cluster, node));
             let known = known.find(|known| known.address == address);
             let mut server = look(known.unwrap_or(Endpoint { address, ..by.clone() })).await?;
-            let is_all = remove_from(&mut server, &keys).await?.is_empty();
+            let is_all = remove_from(&mut server, &keys, removed).await?.is_empty();
             is_all.then_some(()).ok_or_else(|| "its slots are moving".to_owned())
         };
-        removed.await.map_err(|error| format!("the primary at {target}: {error}"))?;
+        removal.await.map_err(|error| format!("the primary at {target}: {error}"))?;
     }
     Ok(())
 }

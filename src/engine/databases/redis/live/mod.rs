@@ -8,6 +8,7 @@ mod internals;
 mod keys;
 mod merge;
 mod read_back;
+mod room;
 mod sentinel;
 mod server;
 pub(crate) mod shards;

@@ -6,7 +6,7 @@ use super::wire::{Command, CommandError, Connection, Reply, command};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::compat::release::before_0_2;
-use crate::databases::live::is_numbered;
+use crate::databases::live::{MARK_KEY, Removed, is_numbered};
 use crate::model::protocol::Key;
 
 /// The name of the setting in a view that says so, and its value.
@@ -44,42 +44,58 @@ pub(super) fn explained(error: &CommandError) -> String {
     }
 }
 
-/// Finds all registers on a server, without blocking it for long.
-async fn find(server: &mut Connection) -> Result<Vec<String>, String> {
-    let (mut cursor, mut found) = ("0".to_owned(), Vec::new());
-    loop {
-        let scan =
-            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:*").arg("COUNT").arg(1000);
-        let page = server.call(&scan).await.map_err(|error| explained(&error))?;
-        let Reply::Array(page) = page else { return Err("expected an array".to_owned()) };
-        let [Reply::Text(next), Reply::Array(keys)] = &page[..] else {
-            return Err("expected a cursor and keys".to_owned());
-        };
-        found.extend(keys.iter().filter_map(|key| match key {
-            Reply::Text(key) if is_numbered(key, "quorate:") => Some(key.clone()),
-            _ => None,
-        }));
-        if next == "0" {
-            return Ok(found);
-        }
-        cursor.clone_from(next);
-    }
+/// The registers in the next part of a scan, which never blocks the server for long. The cursor is `None` at the end.
+async fn next_page(
+    server: &mut Connection,
+    cursor: &mut Option<String>,
+) -> Result<Vec<String>, String> {
+    let from = cursor.take().unwrap_or_else(|| "0".to_owned());
+    let scan = command("SCAN").arg(from).arg("MATCH").arg("quorate:*").arg("COUNT").arg(1000);
+    let page = server.call(&scan).await.map_err(|error| explained(&error))?;
+    let Reply::Array(page) = page else { return Err("expected an array".to_owned()) };
+    let [Reply::Text(next), Reply::Array(keys)] = &page[..] else {
+        return Err("expected a cursor and keys".to_owned());
+    };
+    *cursor = (next != "0").then(|| next.clone());
+    let registers = keys.iter().filter_map(|key| match key {
+        Reply::Text(key) if is_numbered(key, "quorate:") => Some(key.clone()),
+        _ => None,
+    });
+    Ok(registers.collect())
 }
 
 /// Whether a server has registers.
 pub(super) async fn exist(server: Endpoint) -> Result<bool, String> {
-    Ok(!find(&mut look(server).await?).await?.is_empty())
+    let (mut server, mut cursor) = (look(server).await?, None);
+    loop {
+        let has_some = !next_page(&mut server, &mut cursor).await?.is_empty();
+        if has_some || cursor.is_none() {
+            return Ok(has_some);
+        }
+    }
 }
 
 /// Removes the registers from a primary. Fails on a replica, even if there are none.
-pub(super) async fn remove(server: Endpoint) -> Result<(), String> {
-    let mut server = look(server).await?;
-    let keys = find(&mut server).await?;
-    let has_none = keys.is_empty();
-    let removal = keys.into_iter().fold(command("DEL").arg(key_of(0)), Command::arg);
-    match server.call(&removal).await {
+pub(super) async fn remove(server: Endpoint, removed: Removed) -> Result<(), String> {
+    let (mut server, mut cursor) = (look(server).await?, None);
+    let mark = key_of(MARK_KEY);
+    let mut has_found_any = false;
+    loop {
+        let mut keys = next_page(&mut server, &mut cursor).await?;
+        has_found_any |= !keys.is_empty();
+        keys.retain(|key| *key != mark);
+        if !keys.is_empty() {
+            let removal = keys.iter().fold(command("DEL"), Command::arg);
+            server.call(&removal).await.map_err(|error| explained(&error))?;
+        }
+        removed.add_page(keys.len());
+        if cursor.is_none() {
+            break;
+        }
+    }
+    match server.call(&command("DEL").arg(mark)).await {
         // A user who could create nothing has nothing to remove.
-        Err(error) if has_none && error.code() == "NOPERM" => Ok(()),
+        Err(error) if !has_found_any && error.code() == "NOPERM" => Ok(()),
         reply => reply.map(drop).map_err(|error| explained(&error)),
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::session::Session;
 use super::wire::Ask;
-use super::{CLIENTS, ZooKeeper, registers, server_id, server_line};
+use super::{CLIENTS, ZooKeeper, server_id, server_line, znodes};
 use crate::databases::internals::{
     CampaignScale, FalseAlarms, Internals, Rollover, ServerSetting, SnapshotTransfer, pending,
 };
@@ -141,8 +141,7 @@ async fn reconfigure(cluster: &Cluster, node: NodeId, joins: bool) -> io::Result
 async fn replica(cluster: &Cluster, node: NodeId) -> io::Result<Replica> {
     let mut session = Session::open(cluster.node(node).endpoint(CLIENTS), 0).await?;
     let mut contents = BTreeMap::new();
-    for name in registers(&mut session).await? {
-        let path = session.child(&name);
+    for path in znodes::all(&mut session).await? {
         let (_, stat) = session.ask(Ask::Get(&path)).await?.success(&path)?.entry()?;
         contents.insert(
             format!("the znode {path}"),

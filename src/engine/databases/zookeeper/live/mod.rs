@@ -6,6 +6,7 @@ mod registers;
 mod sasl;
 mod session;
 mod wire;
+mod znodes;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -16,9 +17,6 @@ use std::{fs, io};
 use self::discovery::Status;
 pub(super) use self::internals::INTERNALS;
 use self::registers::ZooKeeperClient;
-use self::session::Session;
-use self::wire::{Ask, NO_NODE};
-use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
 use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
@@ -27,8 +25,7 @@ use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::hadoop::{ZOOKEEPER_CHANGES, ZOOKEEPER_TIMES};
 use crate::databases::live::tuning::Changes;
 use crate::databases::live::{
-    Cluster, Dialect, MARK, MARK_KEY, Modes, Pending, Role, Service, Start, TestData, UrlOption,
-    is_numbered,
+    Cluster, Dialect, Modes, Pending, Removed, Role, Service, Start, TestData, UrlOption,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::{Condition, Promise};
@@ -222,65 +219,31 @@ impl TestData for ZooKeeper {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        let found = list_registers(cluster.node(node).endpoint(CLIENTS));
-        Box::pin(async move { Ok(!found.await?.is_empty()) })
+        pending(znodes::exist(cluster.node(node).endpoint(CLIENTS)))
     }
 
     fn mark(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move { mark(server).await.map_err(|error| error.to_string()) })
+        pending(znodes::mark(cluster.node(node).endpoint(CLIENTS)))
     }
 
     fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        let found = list_registers(cluster.node(node).endpoint(CLIENTS));
-        Box::pin(async move { Ok(found.await?.contains(&format!("{PREFIX}{MARK_KEY}"))) })
+        pending(znodes::is_marked(cluster.node(node).endpoint(CLIENTS)))
     }
 
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move {
-            let removed = async {
-                let mut session = Session::open(server, 0).await?;
-                for name in registers(&mut session).await? {
-                    let path = session.child(&name);
-                    let answer = session.ask(Ask::Delete(&path)).await?;
-                    if answer.code != NO_NODE {
-                        answer.success(&path)?;
-                    }
-                }
-                session.close().await;
-                Ok(())
-            };
-            removed.await.map_err(|error: io::Error| error.to_string())
-        })
+    fn remove(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        removed: &Removed,
+    ) -> Pending<Result<(), String>> {
+        pending(znodes::remove(cluster.node(node).endpoint(CLIENTS), removed.clone()))
     }
 }
 
-/// The names of all registers.
-async fn registers(session: &mut Session) -> io::Result<Vec<String>> {
-    let root = session.root();
-    session.ask(Ask::Sync(&root)).await?.success(&root)?;
-    let mut names = session.ask(Ask::Children(&root)).await?.success(&root)?.names()?;
-    // Other znodes may start alike, such as the chroot of another run.
-    names.retain(|name| is_numbered(name, PREFIX));
-    // The mark has the longest name, and must be removed last.
-    names.sort_unstable_by_key(String::len);
-    Ok(names)
-}
-
-async fn list_registers(server: Endpoint) -> Result<Vec<String>, String> {
-    let mut session = Session::open(server, 0).await.map_err(|error| error.to_string())?;
-    let found = registers(&mut session).await.map_err(|error| error.to_string())?;
-    session.close().await;
-    Ok(found)
-}
-
-async fn mark(server: Endpoint) -> io::Result<()> {
-    let mut session = Session::open(server, 0).await?;
-    let path = session.child(&format!("{PREFIX}{MARK_KEY}"));
-    session.ask(Ask::Create(&path, MARK)).await?.success(&path)?;
-    session.close().await;
-    Ok(())
+fn pending<T>(
+    request: impl Future<Output = io::Result<T>> + Send + 'static,
+) -> Pending<Result<T, String>> {
+    Box::pin(async move { request.await.map_err(|error| error.to_string()) })
 }
 
 fn settings(cluster: &Cluster, node: NodeId) -> String {

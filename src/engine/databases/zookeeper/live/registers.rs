@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::session::Session;
 use super::wire::{Answer, Ask, NO_NODE, NODE_EXISTS, Stat};
-use super::{CLIENTS, FACTS, NOT_AS_EXPECTED, PREFIX, SYNC};
+use super::{CLIENTS, FACTS, NOT_AS_EXPECTED, SYNC, znodes};
 use crate::databases::live::Cluster;
 use crate::databases::live::padding::padded;
 use crate::model::client::{Action, Client, KnownError, Request, Response, stored_value};
@@ -63,7 +63,7 @@ async fn carry_out(
     syncs: bool,
     value_size: usize,
 ) -> io::Result<Response> {
-    let path = session.child(&format!("{PREFIX}{}", request.operation.key));
+    let path = znodes::path_of(session, request.operation.key);
     match request.operation.action {
         Action::Read => match read(session, &path, syncs).await? {
             Ok(Some((value, stat))) => Ok(Response::ValueAt(Some(value), stat.mzxid)),
@@ -85,7 +85,7 @@ async fn carry_out(
                 (Some((value, Stat { version, .. })), Some(expected)) if value == expected => {
                     replaced(session.ask(Ask::Set(&path, &new, version)).await?)
                 }
-                (None, None) => Ok(written(&session.ask(Ask::Create(&path, &new)).await?)),
+                (None, None) => Ok(written(&znodes::create(session, &path, &new).await?)),
                 _ => Ok(Response::Error(KnownError::with_code(FACTS.errors, NOT_AS_EXPECTED))),
             }
         }
@@ -123,7 +123,7 @@ async fn write(session: &mut Session, path: &str, value: &str) -> io::Result<Res
     if answer.code != NO_NODE {
         return replaced(answer);
     }
-    let answer = session.ask(Ask::Create(path, value)).await?;
+    let answer = znodes::create(session, path, value).await?;
     if answer.code != NODE_EXISTS {
         return Ok(written(&answer));
     }

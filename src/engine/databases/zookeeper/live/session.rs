@@ -5,6 +5,7 @@
 use std::io::{self, ErrorKind};
 
 use bytes::{Buf as _, BufMut as _, BytesMut};
+use tokio::io::AsyncWriteExt as _;
 
 use super::sasl;
 use super::wire::{Answer, Ask, encoded, put_bytes, receive, send};
@@ -13,6 +14,10 @@ use crate::databases::live::client::input_or_end;
 
 /// The session timeout in milliseconds; the server may grant less.
 const SILENCE_MS: i32 = 10_000;
+/// The maximum size of a response.
+const ANSWER_BYTES_MAX: u32 = 16 << 20;
+/// The same for the children of a znode. It is the most that a server can send.
+const LIST_BYTES_MAX: u32 = i32::MAX as u32;
 /// The id of a request to log in.
 const LOG_IN: i32 = -4;
 
@@ -42,7 +47,7 @@ impl Session {
         put_bytes(&mut hello, &[0; 16]);
         hello.put_u8(0);
         send(&mut stream, &hello).await?;
-        let mut answer = receive(&mut stream).await?;
+        let mut answer = receive(&mut stream, ANSWER_BYTES_MAX).await?;
         let (_version, silence) = (answer.try_get_i32()?, answer.try_get_i32()?);
         if silence <= 0 {
             return Err(ErrorKind::ConnectionRefused.into());
@@ -79,10 +84,36 @@ impl Session {
 
     /// Sends a request and waits for the response.
     pub(super) async fn ask(&mut self, ask: Ask<'_>) -> io::Result<Answer> {
-        self.asked = self.asked.wrapping_add(1) & i32::MAX;
-        let id = if matches!(ask, Ask::LogIn(_)) { LOG_IN } else { self.asked };
+        let id = self.next_id(ask);
         send(&mut self.stream, &encoded(id, ask)).await?;
-        let mut body = receive(&mut self.stream).await?;
+        // Only a list can be long: release 0.3.0 has left all its preloaded registers in one znode.
+        let is_list = matches!(ask, Ask::Children(_));
+        self.answer(id, if is_list { LIST_BYTES_MAX } else { ANSWER_BYTES_MAX }).await
+    }
+
+    /// Sends requests at once, so that the server commits them together, and waits for all responses.
+    pub(super) async fn ask_all(&mut self, asks: &[Ask<'_>]) -> io::Result<Vec<Answer>> {
+        let (mut frames, mut ids) = (BytesMut::new(), Vec::new());
+        for ask in asks {
+            let id = self.next_id(*ask);
+            put_bytes(&mut frames, &encoded(id, *ask));
+            ids.push(id);
+        }
+        self.stream.write_all(&frames).await?;
+        let mut answers = Vec::new();
+        for id in ids {
+            answers.push(self.answer(id, ANSWER_BYTES_MAX).await?);
+        }
+        Ok(answers)
+    }
+
+    fn next_id(&mut self, ask: Ask<'_>) -> i32 {
+        self.asked = self.asked.wrapping_add(1) & i32::MAX;
+        if matches!(ask, Ask::LogIn(_)) { LOG_IN } else { self.asked }
+    }
+
+    async fn answer(&mut self, id: i32, bytes_max: u32) -> io::Result<Answer> {
+        let mut body = receive(&mut self.stream, bytes_max).await?;
         let (number, seen, code) = (body.try_get_i32()?, body.try_get_i64()?, body.try_get_i32()?);
         if number != id {
             return Err(io::Error::other("a response to another request"));

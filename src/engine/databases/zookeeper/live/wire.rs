@@ -12,8 +12,6 @@ pub(super) const NO_AUTH: i32 = -102;
 pub(super) const NODE_EXISTS: i32 = -110;
 const SASL_REQUIRED: i32 = -124;
 
-/// The maximum size of a response.
-const ANSWER_BYTES_MAX: u32 = 16 << 20;
 /// An ACL that permits everything to every client.
 const OPEN_TO_ALL: (i32, &str, &str) = (31, "world", "anyone");
 
@@ -244,9 +242,9 @@ pub(super) async fn send(stream: &mut Stream, body: &[u8]) -> io::Result<()> {
     stream.write_all(&frame).await
 }
 
-pub(super) async fn receive(stream: &mut Stream) -> io::Result<Bytes> {
+pub(super) async fn receive(stream: &mut Stream, bytes_max: u32) -> io::Result<Bytes> {
     let length = stream.read_u32().await?;
-    if length > ANSWER_BYTES_MAX {
+    if length > bytes_max {
         return Err(io::Error::other(format!("a response of {length} bytes")));
     }
     let mut body = vec![0; length as usize];

@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::{ExistingNodes, MAX_WAIT, test_data};
-use crate::databases::live::{AnyClient, Existing};
+use crate::databases::live::{AnyClient, Existing, Volume};
 use crate::model::client::{Action, Client as _, Operation, Request, Response};
 use crate::model::protocol::{NodeId, Object, Value};
 use crate::support::time::Nanos;
@@ -33,8 +33,17 @@ pub fn measure(
     watch: &mut dyn FnMut(u64),
 ) -> Result<Vec<NodeLatencies>, LiveError> {
     let real = &existing.real;
-    let nodes = ExistingNodes::start(existing, place, LiveSettings::USUAL)?;
     let (port, object) = (test_data(real).port(), real.system.facts().objects[0]);
+    let keys = existing.nodes.len() as u64;
+    let volume = Volume {
+        keys,
+        writes: keys * (u64::from(samples) + 1),
+        value_size: 0,
+        is_appended: object != Object::Register,
+        connections: 1,
+        repetitions: 1,
+    };
+    let nodes = ExistingNodes::start(existing, place, LiveSettings::USUAL, &volume)?;
     let mut all = Vec::new();
     for node in nodes.cluster.ids().take_while(|_| !place.cancel.is_requested()) {
         watch(node.into());
@@ -43,6 +52,7 @@ pub fn measure(
         // Each operation has a time limit.
         let answer = nodes.requests.answer(sampling, Duration::MAX).recv();
         all.push(answer.unwrap_or_default());
+        nodes.guard.confirm(&nodes.requests)?;
     }
     Ok(all)
 }

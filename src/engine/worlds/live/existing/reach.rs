@@ -1,4 +1,4 @@
-//! Reaches the nodes of a cluster that already runs, and removes the test data there.
+//! Reaches the nodes of a cluster that already runs, also from the watchdog that removes the test data.
 
 use std::ffi::OsString;
 use std::io;
@@ -12,47 +12,22 @@ use tokio::net::TcpStream;
 
 use super::super::LiveError;
 use super::super::background::Background;
-use super::discovery::{Members, discover};
 use super::identities::printed_address;
 use super::shell::Watchdog;
 use super::{CHANGE, MAX_WAIT, test_data};
 use crate::cluster::endpoint::{Access, TlsFiles};
 use crate::cluster::site::Location;
-use crate::databases::live::{Address, Cluster, Existing, Member, PASSWORD, Pending, TestData};
+use crate::databases::live::{Address, Cluster, Existing, Member, PASSWORD, Pending};
 use crate::model::protocol::NodeId;
 use crate::support::escape::shell_word;
 
 /// How long nodes may refuse connections: their containers may only just have been started.
 pub(super) const START_MAX: Duration = Duration::from_secs(5);
 
-/// Repeats a command for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
+/// Begins a command again for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
 /// hit another run.
 const REPEAT: &str =
     "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
-
-/// What a cluster had under the name of the test data. Each variant says what contained it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Leftover {
-    Removed(&'static str),
-    /// It was kept, since no run has marked it.
-    Unmarked(&'static str),
-}
-
-/// Removes the registers of a killed run, through the members that answer. With `force`, they need no mark.
-pub fn remove_registers(existing: &Existing, force: bool) -> Result<Option<Leftover>, LiveError> {
-    let existing = &discover(existing, Members::Answering)?;
-    let test_data = test_data(&existing.real);
-    let (cluster, requests) = connect(existing)?;
-    if !exists_at_any(&requests, &cluster, test_data)? {
-        return Ok(None);
-    }
-    if !force && !is_true_at_any(&requests, &cluster, &|node| test_data.is_marked(&cluster, node))?
-    {
-        return Ok(Some(Leftover::Unmarked(test_data.home())));
-    }
-    repeat(CHANGE, || remove_from_all(&requests, &cluster, test_data))?;
-    Ok(Some(Leftover::Removed(test_data.home())))
-}
 
 /// Starts the watchdog that removes the test data if the harness dies.
 pub(super) fn start_cleaner(
@@ -186,62 +161,6 @@ pub(super) fn connect(existing: &Existing) -> Result<(Arc<Cluster>, Background),
 pub(super) fn resolve(host: &str) -> io::Result<IpAddr> {
     let addresses = (host, 0).to_socket_addrs()?.map(|address| address.ip());
     addresses.min_by_key(IpAddr::is_ipv6).ok_or_else(|| io::Error::other("it has no address"))
-}
-
-/// A question for one node.
-type Query<'a> = &'a dyn Fn(NodeId) -> Pending<Result<bool, String>>;
-
-/// The nodes that say that they have test data.
-fn holders(requests: &Background, cluster: &Arc<Cluster>, test_data: &dyn TestData) -> Vec<NodeId> {
-    nodes_where(requests, cluster, &|node| test_data.exists(cluster, node))
-}
-
-fn nodes_where(requests: &Background, cluster: &Cluster, query: Query<'_>) -> Vec<NodeId> {
-    let ask = |node| (node, requests.answer(query(node), CHANGE));
-    let asked: Vec<_> = cluster.ids().map(ask).collect();
-    asked
-        .into_iter()
-        .filter(|(_, answer)| answer.recv() == Ok(Ok(true)))
-        .map(|(node, _)| node)
-        .collect()
-}
-
-/// Whether any node has test data.
-pub(super) fn exists_at_any(
-    requests: &Background,
-    cluster: &Arc<Cluster>,
-    test_data: &dyn TestData,
-) -> Result<bool, LiveError> {
-    is_true_at_any(requests, cluster, &|node| test_data.exists(cluster, node))
-}
-
-/// Nodes that do not answer are ignored unless none does.
-fn is_true_at_any(
-    requests: &Background,
-    cluster: &Cluster,
-    query: Query<'_>,
-) -> Result<bool, LiveError> {
-    Ok(from_any(requests, cluster, query)? || !nodes_where(requests, cluster, query).is_empty())
-}
-
-/// Removes the test data, also from nodes that are not replicas of the first one that can remove it. Fails while a node
-/// still has some.
-pub(super) fn remove_from_all(
-    requests: &Background,
-    cluster: &Arc<Cluster>,
-    test_data: &dyn TestData,
-) -> Result<(), LiveError> {
-    from_any(requests, cluster, &|node| test_data.remove(cluster, node))?;
-    let left = holders(requests, cluster, test_data);
-    for node in &left {
-        // Replicas refuse this, and will soon have no data either.
-        let _ = requests.answer(test_data.remove(cluster, *node), CHANGE).recv();
-    }
-    let left = if left.is_empty() { left } else { holders(requests, cluster, test_data) };
-    let Some(node) = left.first() else { return Ok(()) };
-    let error =
-        io::Error::other(format!("{} still has {}", cluster.node(*node).name, test_data.home()));
-    Err(LiveError::SetUp { what: "the registers", error })
 }
 
 /// Repeats an attempt until it succeeds, or for this time.

@@ -74,6 +74,8 @@ pub(super) struct Dispatcher<'l> {
     pub(super) acknowledged: Option<Missing>,
     /// The keys whose preloading had an unknown outcome.
     pub(super) unsettled: Vec<Key>,
+    /// The response to the last preloading write that was not acknowledged.
+    pub(super) last_failure: Option<Response>,
 }
 
 impl<'l> Dispatcher<'l> {
@@ -91,6 +93,7 @@ impl<'l> Dispatcher<'l> {
             open: 0,
             acknowledged: None,
             unsettled: Vec::new(),
+            last_failure: None,
         }
     }
 
@@ -281,8 +284,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         {
             all.entry(operation.key).or_default().insert(value);
         }
-        if kind == EventKind::Info && operation.action == Action::Write(PRELOADED) {
-            clients.unsettled.push(operation.key);
+        if kind != EventKind::Ok && operation.action == Action::Write(PRELOADED) {
+            clients.unsettled.extend((kind == EventKind::Info).then_some(operation.key));
+            clients.last_failure = Some(response.clone());
         }
         let written = &mut clients.written[key as usize];
         if let (Action::Send(_), EventKind::Ok) = (operation.action, kind) {

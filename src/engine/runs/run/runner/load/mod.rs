@@ -12,7 +12,7 @@ mod routes;
 
 pub use loss::LostWrites;
 pub(crate) use loss::count_lost_writes;
-pub(crate) use preload::{FirstValues, preload};
+pub(crate) use preload::{FirstValues, Stall, preload};
 pub(crate) use routes::Routing;
 
 use std::ops::{DerefMut, Range};
@@ -198,32 +198,43 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         Ok(())
     }
 
-    /// Writes each key, so that reads find a value and writes replace one. Returns the number of keys for which that failed.
+    /// Writes each key, so that reads find a value and writes replace one.
     fn write_keys(
         &mut self,
         clients: &mut Dispatcher<'_>,
         load: &Load,
         watch: Watch<'_>,
-    ) -> Result<usize, RunError> {
-        let nodes = clients.routes.reachable();
-        let mut keys: Vec<Key> = (0..load.arrivals.keys).collect();
+    ) -> Result<(), RunError> {
         if clients.routes.proven(true).is_empty() {
-            return Ok(keys.len());
+            return Ok(());
         }
+        let mut keys: Vec<Key> = (0..load.arrivals.keys).collect();
         for _ in 0..ATTEMPTS {
-            let write = |(place, key): (u64, &Key)| Arrival {
-                due: place * load.preload_interval,
-                key: *key,
-                function: Function::Write,
-                turn: place as u16,
-            };
-            let arrivals: Vec<Arrival> = (0..).zip(&keys).map(write).collect();
-            let served = self.dispatch(clients, unmeasured(&arrivals, Some(nodes)), watch)?;
-            let is_missing =
-                |(_, served): &(Key, Served)| served.ended != Ended::Ok || !served.is_write;
-            keys = keys.into_iter().zip(served).filter(is_missing).map(|(key, _)| key).collect();
+            keys = self.write_once(clients, load, keys, watch)?;
         }
-        Ok(keys.len())
+        Ok(())
+    }
+
+    /// Sends one write for each of these keys. Returns the keys whose write was not acknowledged.
+    fn write_once(
+        &mut self,
+        clients: &mut Dispatcher<'_>,
+        load: &Load,
+        keys: Vec<Key>,
+        watch: Watch<'_>,
+    ) -> Result<Vec<Key>, RunError> {
+        let nodes = clients.routes.reachable();
+        let write = |(place, key): (u64, &Key)| Arrival {
+            due: place * load.preload_interval,
+            key: *key,
+            function: Function::Write,
+            turn: place as u16,
+        };
+        let arrivals: Vec<Arrival> = (0..).zip(&keys).map(write).collect();
+        let served = self.dispatch(clients, unmeasured(&arrivals, Some(nodes)), watch)?;
+        let is_missing =
+            |(_, served): &(Key, Served)| served.ended != Ended::Ok || !served.is_write;
+        Ok(keys.into_iter().zip(served).filter(is_missing).map(|(key, _)| key).collect())
     }
 }
 

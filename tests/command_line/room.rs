@@ -1,0 +1,155 @@
+//! A load must fit into a cluster that already runs. `tests/connect/test_room.py` has the real databases.
+
+use std::sync::Arc;
+
+use super::fake_redis::FakeRedis;
+use super::{Called, Shell};
+
+const MIB: u64 = 1 << 20;
+
+/// Every command that writes to such a cluster, with a small load.
+const COMMANDS: [&str; 6] = [
+    "run w.toml --duration 1s",
+    "torture w.toml --runs 1 --duration 1s",
+    "compare w.toml --duration 1s --warm-up 0s --rounds 1",
+    "probe w.toml --allow-outage",
+    "recommend --connect URL --consistency eventual --may-lose-writes --duration 1s --rounds 1",
+    "measure --connect URL --read any --samples 5",
+];
+
+struct Cluster {
+    shell: Shell,
+    redis: Arc<FakeRedis>,
+}
+
+fn memory(limit: u64, used: u64, evicted: u64) -> String {
+    format!(
+        "maxmemory:{limit} used_memory:{used} evicted_keys:{evicted} maxmemory_policy:volatile-lru"
+    )
+}
+
+/// Both outputs without line breaks.
+fn said(called: &Called) -> String {
+    format!("{} {}", called.out, called.err).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+impl Cluster {
+    fn with(memory: &str) -> Self {
+        let (shell, redis) = (Shell::new(), FakeRedis::start(1, &[]));
+        redis.set_memory(memory);
+        let clients = "[clients]\nmix = { read = 1, write = 1 }\ntimeout = \"20s\"\n";
+        let system = format!("url = \"redis://{}\"\nread = \"any\"", redis.address(0));
+        let commands = "pause = \"true\"\nresume = \"true\"";
+        shell.write("w.toml", format!("{clients}[system]\n{system}\n{commands}\n"));
+        Self { shell, redis }
+    }
+
+    fn quorate(&self, line: &str) -> Called {
+        self.shell.quorate(&line.replace("URL", &format!("redis://{}", self.redis.address(0))))
+    }
+
+    fn has_written(&self) -> bool {
+        ["HSET", "SET", "DEL", "UNLINK"].iter().any(|verb| self.redis.has_executed(0, verb))
+    }
+}
+
+#[test]
+fn no_command_writes_to_a_full_store() {
+    for command in COMMANDS {
+        let cluster = Cluster::with(&memory(64 * MIB, 64 * MIB - 1000, 0));
+        let text = said(&cluster.quorate(command).ends(254));
+        for part in ["nothing was written", "1 KiB free of 64 MiB", "volatile-lru", "--allow-full"]
+        {
+            assert!(text.contains(part), "{command}: {text}");
+        }
+        assert!(!cluster.has_written(), "{command}");
+    }
+}
+
+#[test]
+fn a_dry_run_has_the_size_and_the_room_and_says_whether_the_load_is_refused() {
+    for command in &COMMANDS[..4] {
+        for (used, room, is_refused) in [(0, "64 MiB free", false), (64 * MIB, "0 KiB free", true)]
+        {
+            let cluster = Cluster::with(&memory(64 * MIB, used, 0));
+            let text = said(&cluster.quorate(&format!("{command} --dry-run")).ends(0));
+            assert!(text.contains("data size about") && text.contains(room), "{command}: {text}");
+            assert_eq!(text.contains("Nothing would be written"), is_refused, "{command}: {text}");
+            assert!(!cluster.has_written(), "{command}");
+        }
+    }
+    let text = said(&Shell::new().quorate("run --connect etcd://127.0.0.1:1 --dry-run").ends(0));
+    assert!(text.contains("free room unknown: no node answers"), "{text}");
+}
+
+#[test]
+fn a_preload_is_refused_if_its_values_alone_take_half_of_the_room_and_never_for_a_tenth() {
+    let cluster = Cluster::with(&memory(1100 * MIB, 100 * MIB, 0));
+    for size in [300, 1000, 20_000, 200_000] {
+        for (percent, is_refused) in [(1, false), (10, false), (51, true), (300, true)] {
+            let keys = 10 * MIB * percent / size;
+            let line =
+                format!("compare w.toml --preload {keys} --value-size {size} --keys 5 --dry-run");
+            let text = said(&cluster.quorate(&line).ends(0));
+            assert_eq!(text.contains("does not fit"), is_refused, "{line}: {text}");
+        }
+    }
+}
+
+#[test]
+fn only_a_large_load_is_refused_if_the_room_is_unknown() {
+    let cluster = Cluster::with(&memory(0, MIB, 0));
+    let text = said(&cluster.quorate("compare w.toml --preload 1M").ends(254));
+    assert!(text.contains("free room is unknown") && !cluster.has_written(), "{text}");
+    let text = said(&cluster.quorate("run w.toml --duration 1s --record-only").ends(0));
+    assert!(text.contains("the free room of the cluster is unknown"), "{text}");
+    assert!(cluster.has_written() && cluster.redis.is_empty());
+}
+
+#[test]
+fn a_load_stops_at_an_eviction_or_before_the_room_runs_out() {
+    let roomy = memory(64 * MIB, 0, 7);
+    let loads = [
+        "run w.toml --duration 1h",
+        "torture w.toml --runs 3 --duration 1h",
+        "compare w.toml --duration 1h --rate 20",
+        "compare w.toml --preload 20k --preload-rate 20",
+    ];
+    for (later, cause) in [
+        (memory(64 * MIB, 0, 9), "has evicted 2 keys"),
+        (memory(64 * MIB, 60 * MIB, 7), "the room runs out"),
+    ] {
+        for command in loads {
+            let cluster = Cluster::with(&roomy);
+            cluster.redis.set_memory_after(25, &later);
+            let text = said(&cluster.quorate(command).ends(254));
+            for part in ["the load was stopped", cause, "Raise `maxmemory`"] {
+                assert!(text.contains(part), "{command}: {text}");
+            }
+            assert!(cluster.redis.is_empty(), "{command}");
+        }
+    }
+}
+
+#[test]
+fn an_eviction_at_the_last_write_is_seen_before_the_verdict() {
+    let cluster = Cluster::with(&memory(64 * MIB, 0, 0));
+    cluster.redis.set_memory_after(4, &memory(64 * MIB, 0, 1));
+    let line = "run w.toml --ops 4 --rate 1000 --read-fraction 0";
+    assert!(said(&cluster.quorate(line).ends(254)).contains("has evicted 1 key"));
+}
+
+#[test]
+fn one_option_lets_a_load_into_a_cache_that_is_always_full() {
+    for command in ["run w.toml --duration 1s --record-only", COMMANDS[2], COMMANDS[5]] {
+        let cluster = Cluster::with(&memory(MIB, MIB, 5));
+        cluster.redis.set_memory_after(4, &memory(MIB, MIB, 50));
+        let called = cluster.quorate(&format!("{command} --allow-full")).ends(0);
+        assert!(called.err.contains("evicts keys"), "{command}: {}", called.err);
+        assert!(cluster.has_written() && cluster.redis.is_empty(), "{command}");
+    }
+    for command in ["run", "torture --runs 1", "compare", "probe", "recommend -n 3"] {
+        let text = said(&Shell::new().quorate(&format!("{command} --allow-full")).ends(254));
+        assert!(text.contains("applies to a cluster that already runs"), "{command}: {text}");
+    }
+}
