@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import pytest
+import test_mongodb
 import test_nats
 import test_zookeeper
 from hosts import COMMANDS, QUORATE, Hosts, installed
@@ -190,6 +191,43 @@ def test_etcd_with_a_small_quota_still_takes_the_writes_of_its_application():
         assert_only_fitting_loads_run(etcd, fill)
 
 
+def test_an_ordinary_user_of_etcd_sees_its_room_and_its_alarm():
+    with Hosts(1) as hosts:
+        etcd = Etcd(hosts, "--quota-backend-bytes", 2 << 20)
+        for words in ["user add root:root", "user grant-role root root", "user add app:secret", "role add app"]:
+            etcd.ask(*words.split())
+        for words in [
+            "role grant-permission app --prefix readwrite quorate/",
+            "user grant-role app app",
+            "auth enable",
+        ]:
+            etcd.ask(*words.split())
+        etcd.url = "etcd://app:secret@n1"
+        assert "free of 2.0 MiB" in quorate(hosts, etcd.url, "run --dry-run").text
+        called = quorate(hosts, etcd.url, "compare --preload 5k --value-size 8k --allow-full")
+        assert "raised the alarm NOSPACE" in called.text, called
+
+
+def test_the_shards_of_redis_cluster_share_a_load():
+    with Hosts(3) as hosts:
+        for node in hosts.nodes:
+            options = ["--dir", node, "--cluster-enabled", "yes", "--maxmemory", "30mb", "--protected-mode", "no"]
+            hosts.start(node, ["redis-server", *options])
+            hosts.wait_for_port(node, 6379)
+        addresses = [f"{hosts.ip(node)}:6379" for node in hosts.nodes]
+        hosts.run(["redis-cli", "--cluster", "create", *addresses, "--cluster-yes"])
+
+        def each(*words):
+            return [hosts.run(["redis-cli", "-h", node, *words]).out.strip() for node in hosts.nodes]
+
+        hosts.until(lambda: all("cluster_state:ok" in info for info in each("CLUSTER", "INFO")))
+        line = "compare --value-size 10k --duration 1s --rounds 1 --keys 5 --preload"
+        assert quorate(hosts, "redis://n1", f"{line} 4k").code == 254
+        # One shard alone could not take this. So short a comparison may be inconclusive.
+        assert quorate(hosts, "redis://n1", f"{line} 2k").code in (0, 2)
+        assert each("DBSIZE") == ["0"] * 3
+
+
 def start_quorate(store, line):
     command = [QUORATE, *line.split(), "--connect", store.url]
     return subprocess.Popen(store.hosts.command(command), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -320,8 +358,7 @@ def test_a_preload_outlasts_pauses_and_quotes_the_error_that_ends_it():
 
 
 def start_mongodb(hosts):
-    server = [installed("mongodb") / "bin/mongod", "--dbpath", "n1", "--bind_ip_all", "--replSet", "shop"]
-    hosts.start("n1", server)
+    test_mongodb.serve(hosts, "n1", "--replSet", "shop")
     initiate = "import pymongo; pymongo.MongoClient('n1', directConnection=True).admin.command('replSetInitiate')"
     hosts.until(lambda: hosts.run([sys.executable, "-c", initiate]))
     return "mongodb://n1/shop"
@@ -355,7 +392,7 @@ def test_the_room_is_that_of_the_disk(start):
         free = int(hosts.run(["df", "--output=avail", "-B1", "n1"]).out.split()[1])
         assert "of 1000 MiB (disk)" in plan
         assert bytes_after("has", plan.partition("free room")[2]) == pytest.approx(free, rel=0.2)
-        called = hosts.quorate("run", "--connect", url, "--keys", "5M", "--rate", "1M", "--ops", "10M")
+        called = hosts.quorate("run", "--connect", url, "--keys", "5M", "--rate", "1M", "--ops", "10M", "--record-only")
         assert called.code == 254, called
         assert "the load does not fit" in called.text
 
