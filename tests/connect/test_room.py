@@ -204,7 +204,8 @@ def test_an_ordinary_user_of_etcd_sees_its_room_and_its_alarm():
             etcd.ask(*words.split())
         etcd.url = "etcd://app:secret@n1"
         assert "free of 2.0 MiB" in quorate(hosts, etcd.url, "run --dry-run").text
-        called = quorate(hosts, etcd.url, "compare --preload 5k --value-size 8k --allow-full")
+        # Each login takes a tenth of a second of the server's processor.
+        called = quorate(hosts, etcd.url, "compare --preload 5k --value-size 8k --allow-full --clients 2")
         assert "raised the alarm NOSPACE" in called.text, called
 
 
@@ -358,6 +359,8 @@ def test_a_preload_outlasts_pauses_and_quotes_the_error_that_ends_it():
 
 
 def start_mongodb(hosts):
+    # Only the hosts see the disk that the test has mounted.
+    hosts.run(["mkdir", "n1/27017"])
     test_mongodb.serve(hosts, "n1", "--replSet", "shop")
     initiate = "import pymongo; pymongo.MongoClient('n1', directConnection=True).admin.command('replSetInitiate')"
     hosts.until(lambda: hosts.run([sys.executable, "-c", initiate]))
