@@ -207,8 +207,7 @@ impl Outcome {
             }
         }
         if !reported.is_saved() {
-            // A preliminary summary would tell the next night that shrinking has killed this job, so that night would
-            // save no reproduction.
+            // With a preliminary summary, the same command would not continue this night.
             reported.outcome.unsaved.note(Night::reopen(&dir));
         }
         if reported.outcome.is_repeated {

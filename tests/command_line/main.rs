@@ -66,6 +66,8 @@ mod price;
 mod procedures;
 mod proofs;
 #[cfg(unix)]
+mod ranked_nights;
+#[cfg(unix)]
 mod reach;
 #[cfg(unix)]
 mod recipes;
@@ -88,6 +90,8 @@ mod shell;
 mod skip;
 #[cfg(target_os = "linux")]
 mod stated_limits;
+#[cfg(unix)]
+mod stopped_nights;
 mod sweep;
 mod tables;
 mod time_limit;

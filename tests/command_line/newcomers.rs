@@ -31,6 +31,8 @@ fn run_job(shell: &Shell, scripts: &[&str]) -> Vec<i32> {
             ("CI_PIPELINE_ID", "1"),
             ("GITHUB_SHA", "c0ffee"),
             ("CI_COMMIT_SHA", "c0ffee"),
+            ("CI_PIPELINE_SOURCE", "web"),
+            ("QUORATE_NIGHT", "first"),
             ("TIME_LIMIT", "30m"),
             ("GITHUB_PATH", "paths"),
             ("GITHUB_STEP_SUMMARY", "quorate.md"),
@@ -80,8 +82,8 @@ fn the_job_of_init_tests_the_database_of_a_repository() {
         let steps = ["quorate", "explain"]
             .map(|name| job["jobs"][name]["steps"].as_array().unwrap().clone())
             .concat();
-        // The step `copy` asks GitHub for an archive, which tests/recipes imitates.
-        let steps = steps.iter().filter(|step| step["id"] != "copy");
+        // These steps ask GitHub for an archive and for earlier runs, which tests/recipes imitates.
+        let steps = steps.iter().filter(|step| step["id"] != "copy" && step["id"] != "first");
         let scripts: Vec<&str> = steps.filter_map(|step| step["run"].as_str()).collect();
         assert_eq!(run_job(&shell, &scripts), [0, 0, 0, gate], "{}", read(&shell, "quorate.md"));
         assert!(read(&shell, "quorate.xml").contains("kafka"));
@@ -133,7 +135,7 @@ fn init_writes_a_job_for_gitlab_and_replaces_nothing() {
         .flat_map(|it| it.as_array().unwrap())
         .filter_map(Value::as_str)
         .collect();
-    assert_eq!(run_job(&shell, &scripts), [0, 0]);
+    assert_eq!(run_job(&shell, &scripts), [0, 0, 0]);
     shell.write("quorate.toml", "# mine");
     shell.quorate("init kafka").ends(254);
     assert_eq!(read(&shell, "quorate.toml"), "# mine");

@@ -16,6 +16,18 @@ curl -fsS --retry 3 --header @- "$url" <<< "Authorization: Bearer $TOKEN" | jq -
   | map(select((.expired | not) and (.workflow_run | .head_branch == $branch and .head_repository_id == .repository_id)))
   | "run=\(max_by(.created_at).workflow_run.id // "")"' >> "$GITHUB_OUTPUT""#;
 
+/// Fails unless this is the first night: every earlier run of the workflow must have been for a pull request. GitHub numbers
+/// the runs, so one that has expired or was deleted still counts.
+const REQUIRE_FIRST_NIGHT: &str = r#"set -o pipefail
+file=${GITHUB_WORKFLOW_REF%%@*}
+url="$GITHUB_API_URL/repos/$GITHUB_REPOSITORY/actions/workflows/${file##*/}/runs?event=pull_request&per_page=100"
+others=$(curl -fsS --retry 3 --header @- "$url" <<< "Authorization: Bearer $TOKEN" |
+  jq --argjson own "$GITHUB_RUN_NUMBER" '.workflow_runs | map(select(.run_number < $own)) | length')
+if [ "$GITHUB_RUN_NUMBER" != $((others + 1)) ] || [ "$GITHUB_RUN_ATTEMPT" != 1 ]; then
+  echo "::error::There is no archive of earlier nights, so a worse night could pass. To start a new one, run this workflow by hand with new-archive."
+  exit 254
+fi"#;
+
 impl Job<'_> {
     /// The beginning of both jobs. `actions/cache` itself saves nothing in a job that fails.
     fn github_start(&self) -> String {
@@ -61,7 +73,7 @@ impl Job<'_> {
 
     pub(super) fn github(&self) -> String {
         let source = match self.source {
-            Source::Variable => "${{ vars.QUORATE_SOURCE }}".to_owned(),
+            Source::Variable => "${{ secrets.QUORATE_SOURCE || vars.QUORATE_SOURCE }}".to_owned(),
             Source::Secret => "${{ secrets.QUORATE_SOURCE }}".to_owned(),
             // A string of JSON is also one of YAML.
             Source::Url(url) => Value::from(url).to_string(),
@@ -77,13 +89,18 @@ impl Job<'_> {
             ""
         };
         let (name, script) = self.night("\"$GITHUB_SHA\"", "\"$GITHUB_STEP_SUMMARY\"");
-        let (start, find, script) =
-            (self.github_start(), indented(FIND_ARCHIVE, 10), indented(&script, 10));
+        let start = self.github_start();
+        let [find, require, script] =
+            [FIND_ARCHIVE, REQUIRE_FIRST_NIGHT, &script].map(|text| indented(text, 10));
         format!(
             r#"name: quorate
 on:
 {trigger}  schedule: [cron: "17 2 * * *"]
   workflow_dispatch:
+    inputs:
+      new-archive:
+        description: Start a new archive of nights if there is none
+        type: boolean
 permissions: {{ actions: read, contents: read }}
 env:
   QUORATE_SOURCE: {source}
@@ -115,7 +132,13 @@ jobs:
           run-id: ${{{{ steps.copy.outputs.run }}}}
           github-token: ${{{{ github.token }}}}
           path: {ARCHIVE}
-      - name: {name}
+      - id: first
+        name: Check that no archive was lost
+        if: hashFiles('{ARCHIVE}/archive.json') == '' && !inputs.new-archive
+        env:
+          TOKEN: ${{{{ github.token }}}}
+        run: |
+{require}      - name: {name}
         run: |
 {script}      # Also after a red night. A cache cannot be changed, so each night saves a new one.
       - if: always() && hashFiles('{ARCHIVE}/archive.json') != ''

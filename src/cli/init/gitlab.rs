@@ -5,6 +5,20 @@ use serde_json::Value;
 
 use super::job::{ARCHIVE, INSTALL, Job, Source, TIME_LIMIT, TIMEOUT_MINUTES, VERSION, indented};
 
+/// A schedule runs every job whose rules match, and the usual rule of a deployment only asks for the default branch.
+pub(super) const OTHER_JOBS: &str = "The pipeline of a night also runs your other jobs, even one that deploys. Keep each one out with this first rule:
+  - { if: $QUORATE_NIGHT, when: never }
+A job without rules needs this instead:
+  except: { variables: [$QUORATE_NIGHT] }";
+
+/// A job's token cannot list earlier pipelines, so only the user can tell a first night from a lost archive. A schedule
+/// cannot, since its variables are the same each night.
+const REQUIRE_ARCHIVE: &str = r#"if [ ! -f quorate-nights/archive.json ] && { [ "${QUORATE_NIGHT-}" != first ] || [ "$CI_PIPELINE_SOURCE" = schedule ]; }; then
+  echo "error: the cache has no archive of earlier nights, so a worse night could pass. All runners must share the cache." >&2
+  echo "To start a new archive, run a pipeline by hand with the variable QUORATE_NIGHT=first." >&2
+  exit 254
+fi"#;
+
 /// A job whose stage the project lacks makes all its pipelines invalid. A pipeline with only `.pre` and `.post` never runs.
 fn stage(project: &str) -> String {
     let mut stages = yaml_list(project, "stages");
@@ -61,7 +75,8 @@ quorate-explain:
         let (name, script) = self.night("\"$CI_COMMIT_SHA\"", "quorate.md");
         let (path, rust, stage) =
             (self.service.path(), env!("CARGO_PKG_RUST_VERSION"), stage(&project));
-        let [install, script] = [INSTALL, &script].map(|text| indented(text, 6));
+        let [install, require, script] =
+            [INSTALL, REQUIRE_ARCHIVE, &script].map(|text| indented(text, 6));
         let gate = if self.has_gate { self.gitlab_gate(&project) } else { String::new() };
         format!(
             r#".quorate:
@@ -86,8 +101,10 @@ quorate-explain:
 
 quorate:
   extends: .quorate
+  # The variable keeps the night out of other schedules. To keep another job out of the night's pipeline, give it the first
+  # rule `{{ if: $QUORATE_NIGHT, when: never }}`.
   rules:
-    - if: $CI_PIPELINE_SOURCE == "schedule"
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $QUORATE_NIGHT
     - if: $CI_PIPELINE_SOURCE == "web" && $QUORATE_NIGHT
   # Nights that overlap would drop each other from the archive.
   resource_group: {ARCHIVE}-$CI_COMMIT_REF_SLUG
@@ -100,7 +117,8 @@ quorate:
       paths: [{ARCHIVE}]
       when: always
   script:
-    # {name}
+    - |
+{require}    # {name}
     - |
 {script}{gate}"#
         )

@@ -7,15 +7,17 @@ use quorate_engine::manifests::Services;
 use quorate_engine::support::escape::{self, shell_word};
 use serde_json::Value;
 
+use super::gitlab::OTHER_JOBS;
 use super::{KNOWN, Subject, WORKLOAD};
 
 /// A runner that has Quorate needs no source. The folder `.quorate/bin` is cached. Without `--no-track`, Cargo would write
-/// the URL, and any token in it, beside that folder.
+/// the URL, and any token in it, beside that folder. Cargo runs outside the checkout, whose `rust-toolchain.toml` may name a
+/// compiler that is too old.
 pub(super) const INSTALL: &str = r#"export PATH="$PATH:$PWD/.quorate/bin"
 mkdir -p .quorate/bin
 command -v quorate || case ${QUORATE_SOURCE:?set it to the URL of a release of Quorate, or to its Git URL} in
   *.tar.gz | *.tar.gz\?*) curl -fsSL --retry 3 "$QUORATE_SOURCE" | tar -xz --strip-components 1 -C .quorate/bin ;;
-  *) cargo install --locked --no-track --root .quorate --git "$QUORATE_SOURCE" quorate ;;
+  *) (root=$PWD/.quorate && cd "$(mktemp -d)" && cargo install --locked --no-track --root "$root" --git "$QUORATE_SOURCE" quorate) ;;
 esac"#;
 /// Root can inject all faults. Without `sudo`, a night leaves out those that need it. A Compose file may use any variable, and Ubuntu's `sudo` only keeps those that are named.
 const AS_ROOT: &str = r#"variables() { awk 'BEGIN { for (name in ENVIRON) print name }' | paste -sd , -; }
@@ -39,6 +41,7 @@ pub(super) enum Service {
 /// Where the job gets the URL of Quorate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Source<'a> {
+    /// A variable or a secret of the CI service.
     Variable,
     /// The URL may have a password or a token, so it must not be in the repository.
     Secret,
@@ -181,13 +184,19 @@ impl Job<'_> {
         )
     }
 
-    /// What only the user can do before the job runs.
+    /// What only the user can do before the job runs. An indented line is code, which must not be wrapped.
     pub(super) fn steps_left(&self) -> Vec<&'static str> {
         let (subject, is_gitlab) = (self.subject, self.service == Service::Gitlab);
         let all = [
+            (is_gitlab, "Add `include: .gitlab/quorate.yml` to .gitlab-ci.yml."),
+            (is_gitlab, OTHER_JOBS),
             (
                 is_gitlab,
-                "Add `include: .gitlab/quorate.yml` to .gitlab-ci.yml, and create a pipeline schedule.",
+                "Run one pipeline by hand with the variable QUORATE_NIGHT=first, which starts the archive. Then create a pipeline schedule with the variable QUORATE_NIGHT=yes.",
+            ),
+            (
+                is_gitlab,
+                "If you have several runners, let them share their cache, which keeps the archive. A night without the archive fails.",
             ),
             (
                 self.source == Source::Secret,
@@ -195,7 +204,7 @@ impl Job<'_> {
             ),
             (
                 self.source == Source::Variable,
-                "Unless your runners have Quorate, set the CI variable QUORATE_SOURCE to the URL of a release's .tar.gz, or to the Git URL of your copy.",
+                "Unless your runners have Quorate, set the CI variable or secret QUORATE_SOURCE to the URL of a release's .tar.gz, or to the Git URL of your copy.",
             ),
             (
                 matches!(subject, Subject::Running(_)),
@@ -229,7 +238,7 @@ impl Job<'_> {
     pub(super) fn text(&self) -> String {
         let head = format!(
             "# Tests the cluster of {} each night. The job fails for a finding, for a night that is worse than the earlier\n\
-             # ones, and for an inconclusive result. {KNOWN} accepts findings and changes.\n\
+             # ones, for an inconclusive result, and if the earlier nights are lost. {KNOWN} accepts findings and changes.\n\
              # Quorate is cached until this file changes.\n",
             escape::line(self.workload())
         );

@@ -91,7 +91,7 @@ pub(super) struct InitArgs {
     /// The CI service (default: gitlab if there is a .gitlab-ci.yml, and otherwise github).
     #[arg(long, value_enum, value_name = "SERVICE")]
     ci: Option<Service>,
-    /// Where the job gets Quorate: the URL of a release's .tar.gz, or a Git URL. Without it, the job reads the CI variable QUORATE_SOURCE.
+    /// Where the job gets Quorate: the URL of a release's .tar.gz, or a Git URL. Without it, the job reads the CI variable or secret QUORATE_SOURCE.
     #[arg(long, value_name = "URL")]
     source: Option<String>,
     /// Replace files that exist.
@@ -182,7 +182,12 @@ pub(super) fn init(args: &InitArgs) -> Result<Exit> {
             entry(&mut text, "not chosen", &some_of(&others));
         }
         for step in job.steps_left() {
-            entry(&mut text, "to do", step);
+            for (place, line) in step.lines().enumerate() {
+                match line.strip_prefix("  ") {
+                    Some(_) => command_entry(&mut text, "", line),
+                    None => entry(&mut text, if place == 0 { "to do" } else { "" }, line),
+                }
+            }
         }
         command_entry(&mut text, "try it", &job.trial());
         text

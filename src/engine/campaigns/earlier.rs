@@ -25,11 +25,16 @@ pub(crate) const EARLIER: &[(u32, Migration)] =
 /// The migrations of `regressions.json` and `summary.json`.
 pub(crate) const EARLIER_REGRESSIONS: &[(u32, Migration)] =
     &[(1, |file, _| assess_tests(&mut file["tests"])), (2, unchanged)];
-pub(crate) const EARLIER_SUMMARIES: &[(u32, Migration)] =
-    &[(1, |file, _| assess_tests(&mut file["regressions"])), (2, unchanged), (3, unchanged)];
+pub(crate) const EARLIER_SUMMARIES: &[(u32, Migration)] = &[
+    (1, |file, _| assess_tests(&mut file["regressions"])),
+    (2, unchanged),
+    (3, unchanged),
+    (4, unchanged),
+];
 
 /// The migrations of `about.json`.
-pub(crate) const EARLIER_ORIGINS: &[(u32, Migration)] = &[(1, unchanged), (2, unchanged)];
+pub(crate) const EARLIER_ORIGINS: &[(u32, Migration)] =
+    &[(1, unchanged), (2, unchanged), (3, unchanged)];
 
 /// Version 1 has only the headline of each regression test.
 fn assess_tests(tests: &mut Json) -> Result<()> {

@@ -15,6 +15,12 @@ pub fn catch<T>(activity: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
             std::env::var_os("QUORATE_FAILPOINT").is_none_or(|name| name != activity),
             "failpoint"
         );
+        // This one lets a test send a signal at an exact moment.
+        #[cfg(debug_assertions)]
+        if std::env::var("QUORATE_FAILPOINT").is_ok_and(|name| name == format!("wait:{activity}")) {
+            warn_once("failpoint: waiting for the end of the input");
+            std::io::copy(&mut std::io::stdin(), &mut std::io::sink())?;
+        }
         work()
     };
     // Such work only reads the verdict, so a panic cannot leave the verdict half changed.

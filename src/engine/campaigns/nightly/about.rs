@@ -18,7 +18,7 @@ use crate::workloads::Caveats;
 const FILE: &str = "about.json";
 const FORMAT: Format = Format {
     name: "the origin of a campaign",
-    version: 3,
+    version: 4,
     earlier: crate::campaigns::earlier::EARLIER_ORIGINS,
 };
 

@@ -8,14 +8,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use quorate_checker::Cancel;
 use serde_json::{Value as Json, json};
 
 use super::signature::is_same_crash;
 use super::{
-    About, Campaign, Concluded, FINDINGS, Finding, Known, Memory, Night, SUMMARY, Saved,
-    create_dir, entries, has_nights, has_results, no_time, or_damage, remove, unless_damaged,
-    write_json,
+    About, Concluded, FINDINGS, Finding, Known, Memory, Night, SUMMARY, Saved, create_dir, entries,
+    has_nights, remove, unless_damaged, write_json,
 };
 use crate::campaigns::torture::live::{add_reproduction, pass_on_schedules};
 use crate::campaigns::torture::{CampaignManifest, read_manifest};
@@ -24,7 +22,6 @@ use crate::support::escape;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::sort::StableSort as _;
-use crate::support::text::warn_once;
 use crate::worlds::live::MESSAGE_LOG;
 
 const FILE: &str = "archive.json";
@@ -214,48 +211,6 @@ impl Archive {
             (self.dir.join(CAMPAIGNS).join(format!("{name}{suffix}")), nth)
         };
         (0..u64::MAX).map(path).find(|(path, _)| !path.exists()).expect("some number is free")
-    }
-
-    /// Concludes the campaigns that were killed or interrupted, so that their runs and findings count, and those whose
-    /// summary is damaged. Their findings are only shrunk until `cancel`, and not at all if their own job was killed in that.
-    pub fn recover(&self, known: Option<&Known>, cancel: Cancel) -> Result<()> {
-        for store in self.stores()? {
-            let all = self.lock()?;
-            let summary = Night::read(&store)?;
-            let is_preliminary = summary.as_ref().is_some_and(|night| night.is_preliminary);
-            if !store.exists() || summary.is_some() && !is_preliminary {
-                continue;
-            }
-            let Some(_own) = Lock::try_take(&store)? else { continue };
-            if !has_nights(&store) && !has_results(&store) {
-                // It was killed before its first run.
-                remove(&store)?;
-                continue;
-            }
-            drop(all);
-            let memory = self.memory(&About::of(&store)?, known.cloned())?;
-            let was_killed = !Night::has_ended(&store);
-            let concluded = Campaign::read(&store).and_then(|mut campaign| {
-                let stopped =
-                    was_killed.then(|| "the campaign was stopped before its end".to_owned());
-                campaign.missing = campaign.missing.or(stopped);
-                campaign.conclude(&memory, if is_preliminary { no_time() } else { cancel })
-            });
-            let mut concluded = match or_damage(concluded)? {
-                Ok(concluded) => concluded,
-                Err(damage) => {
-                    warn_once(&format!(
-                        "{damage:#}; its night counts as inconclusive. To change that, restore the file and delete {}",
-                        store.join(SUMMARY).display()
-                    ));
-                    Night::unreadable(&store, &damage)?.into()
-                }
-            };
-            concluded.night.was_killed = was_killed || is_preliminary;
-            concluded.save_findings(&store)?;
-            self.record(&store, &concluded, &self.lock()?)?;
-        }
-        Ok(())
     }
 
     /// Adds a campaign and its findings. A store outside the archive is copied; it replaces an earlier merge of

@@ -65,12 +65,27 @@ pub(super) struct Observed {
 /// How far the work on the name of a finding has come.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Naming {
-    /// There was no time to repeat its run, so it is named after all faults of that run.
+    /// There was no time to shrink its run, so it is named after all faults of that run.
     Provisional,
     /// It has a reproduction, but fewer faults have not been tried.
     Unconfirmed,
     #[default]
     Confirmed,
+}
+
+/// How long failures are examined.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Effort {
+    /// After this, nothing more is simulated.
+    pub(super) cancel: Cancel,
+    /// After this, failed runs are still repeated, but they are saved as they are.
+    pub(super) shrinking: Cancel,
+}
+
+impl Effort {
+    pub(super) fn until(cancel: Cancel) -> Self {
+        Self { cancel, shrinking: cancel }
+    }
 }
 
 impl Observed {
@@ -114,9 +129,8 @@ impl Observed {
     }
 }
 
-/// The failures of a campaign by signature. The result does not depend on the order of its rows. After `cancel`, nothing
-/// more is simulated.
-pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observed>> {
+/// The failures of a campaign by signature. The result does not depend on the order of its rows.
+pub(super) fn examine(campaign: &Campaign, effort: Effort) -> Result<Vec<Observed>> {
     let mut groups: BTreeMap<(usize, &str), Vec<&AssessedRow>> = BTreeMap::new();
     for row in &campaign.failed {
         for anomaly in row.failures(&campaign.workloads[row.workload]) {
@@ -131,8 +145,9 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
             let observed = if base.is_real() {
                 of_real_run(campaign, base, row, anomaly)?
             } else {
-                let cancel = if nth < EXAMINED_MAX { cancel } else { super::no_time() };
-                of_trial(campaign, row, anomaly, &found, cancel)
+                let effort =
+                    if nth < EXAMINED_MAX { effort } else { Effort::until(super::no_time()) };
+                of_trial(campaign, row, anomaly, &found, effort)
             };
             add(&mut found, observed);
         }
@@ -143,7 +158,7 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
     // This comes last, since a reproduction of each finding matters more than its best name.
     let ops = campaign.manifest.ops.max(SEARCHED_OPS_MIN);
     let general = |(base, one, trials): (&RunSpec, Observed, u64)| {
-        let search = || Ok(generalised(base, one.clone(), (trials, ops), cancel));
+        let search = || Ok(generalised(base, one.clone(), (trials, ops), effort.shrinking));
         extra::attempt("identifying", search).unwrap_or(one)
     };
     Ok(all.into_iter().map(general).collect())
@@ -155,8 +170,9 @@ fn of_trial(
     row: &AssessedRow,
     anomaly: &str,
     found: &[Observed],
-    cancel: Cancel,
+    effort: Effort,
 ) -> Observed {
+    let cancel = effort.cancel;
     let (base, ops) = (&campaign.workloads[row.workload], campaign.manifest.ops);
     let is_explained = |new: &Observed| {
         found.iter().any(|one| one.saved.is_some() && one.signature.explains(&new.signature))
@@ -182,16 +198,22 @@ fn of_trial(
     let name = format!("{}-{anomaly}-{}-shrunk.toml", slug(&base.name), row.seed);
     let shrunk = Some(campaign.dir.join(name)).filter(|path| campaign.has_whole(path));
     let shrunk = shrunk.and_then(|path| read_workload(&path).ok());
+    let is_whole = shrunk.is_none() && effort.shrinking.is_requested();
     let observed = extra::attempt("identifying", || {
-        Ok(of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel))
+        Ok(of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, effort))
     });
-    if cancel.is_requested() { provisional(unsaved) } else { observed.flatten().unwrap_or(unsaved) }
+    match observed.flatten() {
+        _ if cancel.is_requested() => provisional(unsaved),
+        Some(whole) if is_whole => provisional(whole),
+        observed => observed.unwrap_or(unsaved),
+    }
 }
 
 /// A simulated finding with the most general signature that a search can show of it. Which faults a few failures had,
 /// and which anomaly came first, depends on their seeds; this search does not.
 fn generalised(base: &RunSpec, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
-    let Some(saved) = one.saved.as_ref().filter(|_| !base.is_real()) else { return one };
+    let is_shrunk = !base.is_real() && one.naming != Naming::Provisional;
+    let Some(saved) = one.saved.as_ref().filter(|_| is_shrunk) else { return one };
     let mut candidates = one.signature.explained_by(false).split_off(1);
     candidates.stable_sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
     let shown = candidates.iter().find_map(|wanted| {
@@ -203,7 +225,7 @@ fn generalised(base: &RunSpec, one: Observed, effort: (u64, u64), cancel: Cancel
             anomaly,
             (variant, seed),
             None,
-            cancel,
+            Effort::until(cancel),
         )
     });
     match shown {
@@ -235,9 +257,10 @@ pub(super) fn of_simulated_run(
     anomaly: &str,
     (variant, seed): (RunSpec, Seed),
     shrunk: Option<RunSpec>,
-    cancel: Cancel,
+    Effort { cancel, shrinking }: Effort,
 ) -> Option<Observed> {
-    let shrunk = shrunk.or_else(|| shrink_to_script(&variant, seed, anomaly, &mut |_| {}, cancel));
+    let shrink = || shrink_to_script(&variant, seed, anomaly, &mut |_| {}, shrinking);
+    let shrunk = shrunk.or_else(|| (!shrinking.is_requested()).then(shrink)?);
     // The row of a reproduction, and its finding, if it fails.
     let observed = |workload: RunSpec| {
         let expecting = RunSpec {

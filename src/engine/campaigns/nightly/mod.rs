@@ -15,6 +15,7 @@ mod night;
 mod noise;
 mod profile;
 mod prune;
+mod recovery;
 mod regression;
 mod saved;
 mod signature;

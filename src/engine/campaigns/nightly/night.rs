@@ -7,7 +7,7 @@ use anyhow::{Error, Result};
 use quorate_checker::Cancel;
 use serde::{Deserialize, Serialize};
 
-use super::examine::{Observed, examine};
+use super::examine::{Effort, Observed, examine};
 use super::status::{compare, identify};
 use super::{
     About, Change, FINDINGS, Finding, Known, Profile, Regression, Regressions, Saved, Status,
@@ -28,7 +28,7 @@ use crate::workloads::RunSpec;
 pub(crate) const SUMMARY: &str = "summary.json";
 const FORMAT: Format = Format {
     name: "the summary of a campaign",
-    version: 4,
+    version: 5,
     earlier: crate::campaigns::earlier::EARLIER_SUMMARIES,
 };
 
@@ -203,6 +203,10 @@ impl Campaign {
 
     /// Identifies the findings until `cancel`, and compares the night with what is known. Changes no file.
     pub fn conclude(&self, memory: &Memory, cancel: Cancel) -> Result<Concluded> {
+        self.conclude_with(memory, Effort::until(cancel))
+    }
+
+    pub(super) fn conclude_with(&self, memory: &Memory, effort: Effort) -> Result<Concluded> {
         let Regressions { tests, failures: of_tests, .. } = Regressions::salvage(&self.dir)?;
         let remembers = memory.has_archive || memory.known.is_some() || !tests.is_empty();
         let before = sightings(&memory.earlier);
@@ -213,7 +217,7 @@ impl Campaign {
             .chain(tests.iter().map(|test| &test.id))
             .cloned()
             .collect();
-        let mut observed = identify([examine(self, cancel)?, of_tests].concat(), memory, &seen);
+        let mut observed = identify([examine(self, effort)?, of_tests].concat(), memory, &seen);
         let (mut about, mut workloads) = (About::of(&self.dir)?, Vec::new());
         for (index, (workload, reach)) in self.workloads.iter().zip(&self.tally.reach).enumerate() {
             let caveats = about.caveats.entry(workload.name.clone()).or_default();

@@ -7,13 +7,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaigns::ranking::Safety;
 use crate::campaigns::torture::live::{faults_asked_for, strongest_variant};
+use crate::campaigns::torture::unnamed_faults;
 use crate::databases::settings::PLAIN_QUORUMS;
+use crate::guarantee::Consistency;
 use crate::model::generator::{Mix, Pace};
 use crate::model::promise::Condition;
 use crate::model::protocol::{Object, Setting};
 use crate::runs::verdict::Tested;
 use crate::support::time::show_duration;
-use crate::workloads::{Aspect, DurabilityPromise, Expectation, RunSpec, slug};
+use crate::workloads::{Aspect, DurabilityPromise, Expectation, POWER_FAILURE, RunSpec, slug};
 
 /// The value of a setting that each run draws anew.
 const VARIED: &str = "varied";
@@ -29,6 +31,10 @@ pub struct Profile {
     pub settings: BTreeMap<String, String>,
     /// The name of the strongest guarantee that its runs can have.
     pub guarantee: String,
+    /// Whether that guarantee only holds if clocks agree. Earlier releases did not record this and the next field.
+    pub(super) needs_clocks: Option<bool>,
+    /// The name of the guarantee for clients that stay in one data centre; `None` unless there are several.
+    pub(super) local_guarantee: Option<String>,
     /// Whether acknowledged writes are guaranteed to survive; `None` if that is unknown.
     pub(super) is_durable: Option<bool>,
     /// Whether they also survive the loss of any one disk; `None` if that is unknown.
@@ -37,9 +43,41 @@ pub struct Profile {
     pub(super) failures_survived: Option<u16>,
     /// The kinds of faults that its options ask for, and that the machine can inject.
     pub(super) faults: BTreeSet<String>,
+    /// The kinds that its campaign draws or leaves out by itself.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    unnamed_faults: BTreeMap<String, UnderFault>,
     /// The kinds that the user has named, and that the machine cannot inject.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+}
+
+/// What would hold under a kind of fault that the user has not named.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct UnderFault {
+    pub(super) is_drawn: bool,
+    guarantee: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    local_guarantee: Option<String>,
+    may_lose_writes: bool,
+}
+
+impl UnderFault {
+    /// The least that holds under a fault which a campaign has drawn by itself.
+    pub(super) fn as_tested_by(profile: &Profile) -> Self {
+        let guarantee = profile.guarantee.clone();
+        Self { is_drawn: true, guarantee, local_guarantee: None, may_lose_writes: true }
+    }
+
+    pub(super) fn is_at_least(&self, other: &Self) -> bool {
+        let meets = |own: &str, other: &str| {
+            let both = condition_named(own).zip(condition_named(other));
+            both.is_none_or(|(own, other)| Consistency::of(own).meets(other))
+        };
+        let local = self.local_guarantee.as_ref().zip(other.local_guarantee.as_ref());
+        meets(&self.guarantee, &other.guarantee)
+            && local.is_none_or(|(own, other)| meets(own, other))
+            && (other.may_lose_writes || !self.may_lose_writes)
+    }
 }
 
 impl Profile {
@@ -59,17 +97,51 @@ impl Profile {
             DurabilityPromise::NotGuaranteed => Some(false),
             DurabilityPromise::Unstated => None,
         };
+        let Consistency { condition, needs_clocks, .. } = strongest.guaranteed().consistency;
+        let mut under_faults = BTreeMap::new();
+        for (kind, fault) in unnamed_faults(workload) {
+            let under_fault = UnderFault {
+                is_drawn: fault.is_drawn,
+                guarantee: fault.workload.promise().condition.name().to_owned(),
+                local_guarantee: local_guarantee(&fault.workload),
+                may_lose_writes: fault.workload.durability().may_lose_writes(),
+            };
+            under_faults.insert(kind, under_fault);
+        }
         Self {
             subject: subject(workload, file),
             settings: settings(workload, ops),
-            guarantee: strongest.promise().condition.name().to_owned(),
+            guarantee: condition.name().to_owned(),
+            needs_clocks: Some(needs_clocks),
+            local_guarantee: local_guarantee(&strongest),
             is_durable,
             survives_lost_disk: survives_lost_disk(&strongest)
                 .filter(|_| !workload.varied.contains(&Aspect::Nodes)),
             failures_survived: survived.map(|survived| survived.reads.min(survived.writes)),
             faults: faults_asked_for(workload),
+            unnamed_faults: under_faults,
             left_out: Vec::new(),
         }
+    }
+
+    pub(super) fn is_of_earlier_release(&self) -> bool {
+        self.needs_clocks.is_none()
+    }
+
+    /// A power failure is also a crash.
+    pub(super) fn asks_for(&self, kind: &str) -> bool {
+        self.faults.contains(kind) || kind == "crash" && self.faults.contains(POWER_FAILURE)
+    }
+
+    pub(super) fn unnamed_fault(&self, kind: &str) -> Option<&UnderFault> {
+        self.unnamed_faults.get(kind)
+    }
+
+    /// Whether both campaigns draw the same faults by themselves, as far as that is known.
+    pub(super) fn draws_like(&self, other: &Self) -> bool {
+        self.unnamed_faults.iter().all(|(kind, own)| {
+            other.unnamed_fault(kind).is_none_or(|other| own.is_drawn == other.is_drawn)
+        })
     }
 
     /// Whether a run with this anomaly would pass.
@@ -92,6 +164,18 @@ impl Profile {
     }
 }
 
+/// The guarantee that the clients of each data centre have among themselves.
+fn local_guarantee(workload: &RunSpec) -> Option<String> {
+    let (across, stronger) = (workload.promise().condition, workload.stronger_guarantees());
+    let of_centre = |place: usize| {
+        let own = stronger.iter().find(|one| one.data_centre == place && one.finds[place]);
+        own.map_or(across, |own| own.condition)
+    };
+    let centres = workload.config.data_centres.len();
+    let weakest = (0..centres).map(of_centre).min().filter(|_| centres > 1)?;
+    Some(weakest.name().to_owned())
+}
+
 /// By the rule of `explain`, if it has one for the database.
 fn survives_lost_disk(workload: &RunSpec) -> Option<bool> {
     let config = match workload.real() {
@@ -103,6 +187,10 @@ fn survives_lost_disk(workload: &RunSpec) -> Option<bool> {
 
 /// Summaries have a guarantee by its name.
 pub(super) fn condition_named(name: &str) -> Option<Condition> {
+    conditions().find(|one| one.name() == name)
+}
+
+pub(super) fn conditions() -> impl Iterator<Item = Condition> {
     use Condition as C;
     let plain = [
         C::NoGuarantee,
@@ -118,7 +206,7 @@ pub(super) fn condition_named(name: &str) -> Option<Condition> {
         C::Regular,
         C::Linearizable,
     ];
-    plain.into_iter().chain(Isolation::ALL.map(C::Isolated)).find(|one| one.name() == name)
+    plain.into_iter().chain(Isolation::ALL.map(C::Isolated))
 }
 
 fn subject(workload: &RunSpec, file: Option<&str>) -> String {

@@ -13,7 +13,7 @@ use quorate_checker::{Anomaly, Assessment, Cancel, Conclusion, Gap, Tolerance};
 use serde::{Deserialize, Serialize};
 
 pub use self::read::{Tests, Unreadable};
-use super::examine::{Observed, of_simulated_run, simulated};
+use super::examine::{Effort, Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
 use super::{remove, write_json};
 use crate::campaigns::listed;
@@ -258,8 +258,14 @@ impl RegressionTest {
             let Some(row) = next.flatten().map(|next| next.row) else { break };
             if self.fails(&row) {
                 let (anomaly, variant) = (self.anomaly(&row), reproduction(base, seed, ops));
-                let shrunk =
-                    of_simulated_run(base, (seed, ops), anomaly, variant.clone(), None, cancel);
+                let shrunk = of_simulated_run(
+                    base,
+                    (seed, ops),
+                    anomaly,
+                    variant.clone(),
+                    None,
+                    Effort::until(cancel),
+                );
                 let failure =
                     Failure { workload: variant.0, seed: variant.1, evidence: String::new() };
                 return done.failing(shrunk.unwrap_or_else(|| self.observed(&row, failure)));

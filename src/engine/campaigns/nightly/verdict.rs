@@ -157,6 +157,13 @@ fn with_changes(headline: Headline, changes: &[&Change], fails_if_worse: bool) -
         clauses.extend(better.map(|change| format!("; better than last night: {}", change.text)));
         clauses
             .extend((accepted > 0).then(|| format!("; {}", counted(accepted, "accepted change"))));
+        let undone = changes.iter().filter(|change| change.unneeded_entry.is_some()).count() as u64;
+        if undone > 0 {
+            clauses += &format!(
+                "; {undone} {} of --known can be removed",
+                plural(undone, "entry", "entries")
+            );
+        }
         return followed_by(headline, &clauses);
     };
     let night = match worst.status {

@@ -17,6 +17,7 @@ mod rows;
 mod store;
 mod swarm;
 mod trial;
+mod unnamed;
 
 use std::sync::Mutex;
 use std::sync::mpsc::sync_channel;
@@ -48,6 +49,7 @@ pub use trial::trial;
 pub(crate) use trial::wants_violation;
 pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED};
 pub(in crate::campaigns) use trial::{evidence, evidence_of, failures_with, messages_most};
+pub(in crate::campaigns) use unnamed::unnamed_faults;
 
 use trial::Trial;
 

@@ -22,6 +22,7 @@ fn line(change: &Change) -> Line {
         Direction::Worse if change.is_open() => ("worse", "bad"),
         Direction::Worse => ("accepted", "open"),
         Direction::Better => ("better", "good"),
+        Direction::Neither if change.unneeded_entry.is_some() => ("undone", "good"),
         Direction::Neither => ("changed", "plain"),
     };
     let mut text = change.text.clone();

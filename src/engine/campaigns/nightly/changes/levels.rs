@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::super::profile::condition_named;
-use super::{Change, Direction, History, Visit};
+use super::super::profile::{condition_named, conditions};
+use super::{Change, Direction, History, Visit, faults};
 use crate::campaigns::nightly::OfWorkload;
+use crate::guarantee::Consistency;
 use crate::model::promise::Condition;
-use crate::workloads::POWER_FAILURE;
 
 /// How much a night guarantees or tests in one respect.
 #[derive(Debug, Clone)]
@@ -17,7 +17,8 @@ struct Level {
 
 #[derive(Debug, Clone, Copy)]
 enum Rank {
-    Guarantee(Condition),
+    /// With whether it needs clocks, if that is known.
+    Guarantee(Condition, Option<bool>),
     Number(i64),
 }
 
@@ -26,7 +27,7 @@ struct Scale<'s> {
     /// The second part of an identifier.
     kind: &'static str,
     /// `None` if a night says nothing about it.
-    level: &'s dyn Fn(&OfWorkload) -> Option<Level>,
+    level: &'s dyn Fn(Visit<'_>) -> Option<Level>,
     /// The last part of the identifier for a lower level.
     detail: &'s dyn Fn(&Level) -> String,
     /// The clause for a change from one level to another.
@@ -40,16 +41,47 @@ impl Level {
 
     fn is_at_least(&self, other: &Self) -> bool {
         match (self.rank, other.rank) {
-            (Rank::Guarantee(own), Rank::Guarantee(other)) => own.implies(other),
+            (Rank::Guarantee(own, own_clocks), Rank::Guarantee(other, other_clocks)) => {
+                // What one night has not recorded is no difference.
+                let (own_clocks, other_clocks) = own_clocks.zip(other_clocks).unwrap_or_default();
+                let (own, other) = (consistency(own, own_clocks), consistency(other, other_clocks));
+                conditions().all(|required| own.meets(required) || !other.meets(required))
+            }
             (Rank::Number(own), Rank::Number(other)) => own >= other,
             _ => false,
         }
     }
 }
 
-fn guarantee(workload: &OfWorkload) -> Option<Level> {
-    let name = workload.strongest_guarantee()?;
-    Some(Level { rank: Rank::Guarantee(condition_named(name)?), text: name.to_owned() })
+/// The form in which `explain` holds a guarantee against requirements.
+fn consistency(condition: Condition, needs_clocks: bool) -> Consistency {
+    Consistency { needs_clocks, ..Consistency::of(condition) }
+}
+
+fn guarantee(history: &History<'_>, visit: Visit<'_>) -> Option<Level> {
+    let name = visit.workload.strongest_guarantee()?;
+    let (condition, needs_clocks) = (condition_named(name)?, needs_clocks(history, visit));
+    let is_met = consistency(condition, needs_clocks == Some(true)).meets(condition);
+    let text = if is_met { name.to_owned() } else { format!("{name} if clocks agree") };
+    Some(Level { rank: Rank::Guarantee(condition, needs_clocks), text })
+}
+
+/// Earlier releases only have their assumptions as sentences, and none if each run had its own guarantee.
+fn needs_clocks(history: &History<'_>, visit: Visit<'_>) -> Option<bool> {
+    let Visit { night, workload } = visit;
+    workload.profile.as_ref()?.needs_clocks.or_else(|| {
+        let mut assumptions = night.about.caveats.get(&workload.name)?.assumes.iter();
+        let is_free =
+            workload.guarantee.is_some() && !assumptions.any(|text| text.contains("clock"));
+        (is_free && history.is_last_of_earlier_release(visit)).then_some(false)
+    })
+}
+
+/// Only nights with tonight's guarantee for all clients count, so that one fall is not reported twice.
+fn local_guarantee(workload: &OfWorkload, tonight: &OfWorkload) -> Option<Level> {
+    let is_alike = workload.strongest_guarantee() == tonight.strongest_guarantee();
+    let name = workload.profile.as_ref()?.local_guarantee.as_ref().filter(|_| is_alike)?;
+    Some(Level { rank: Rank::Guarantee(condition_named(name)?, None), text: name.clone() })
 }
 
 fn durability(workload: &OfWorkload) -> Option<Level> {
@@ -67,7 +99,9 @@ fn availability(workload: &OfWorkload, tonight: &OfWorkload) -> Option<Level> {
     let (own, tonight) = (workload.profile.as_ref()?, tonight.profile.as_ref()?);
     let [safety, other] =
         [own, tonight].map(|it| (&it.guarantee, it.is_durable, it.survives_lost_disk));
-    let failures = own.failures_survived.filter(|_| safety == other)?;
+    let clocks = own.needs_clocks.zip(tonight.needs_clocks);
+    let is_as_safe = safety == other && clocks.is_none_or(|(own, tonight)| own == tonight);
+    let failures = own.failures_survived.filter(|_| is_as_safe)?;
     Some(Level::number(failures.into(), failures.to_string()))
 }
 
@@ -78,13 +112,6 @@ fn quorums(workload: &OfWorkload) -> Option<Level> {
     Some(Level::number(overlap.min(1), quorums.to_string()))
 }
 
-/// A fault that is asked for may not be drawn, and one that is drawn may not have been asked for. Such a night says nothing.
-fn fault(workload: &OfWorkload, kind: &str) -> Option<Level> {
-    let asked = &workload.profile.as_ref()?.faults;
-    let is_asked = asked.contains(kind) || kind == "crash" && asked.contains(POWER_FAILURE);
-    (is_asked == workload.has_tested(kind)).then(|| Level::number(is_asked.into(), kind))
-}
-
 fn moved(what: &str, direction: Direction, before: &str, now: &str) -> String {
     let verb = if direction == Direction::Worse { "fell" } else { "rose" };
     format!("{what} {verb} from {before} to {now}")
@@ -92,16 +119,25 @@ fn moved(what: &str, direction: Direction, before: &str, now: &str) -> String {
 
 pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
     let text = &|level: &Level| level.text.clone();
-    let scales = [
+    let tonight = history.tonight.workload;
+    let of_settings = [
         Scale {
             kind: "weaker-guarantee",
-            level: &guarantee,
+            level: &|visit| guarantee(history, visit),
             detail: text,
             tell: &|direction, before, now| moved("the guarantee", direction, before, now),
         },
         Scale {
+            kind: "weaker-guarantee",
+            level: &|visit| local_guarantee(visit.workload, tonight),
+            detail: &|level| format!("local {}", level.text),
+            tell: &|direction, before, now| {
+                moved("the guarantee within a data centre", direction, before, now)
+            },
+        },
+        Scale {
             kind: "not-durable",
-            level: &durability,
+            level: &|visit| durability(visit.workload),
             detail: text,
             tell: &|direction, _, _| match direction {
                 Direction::Worse => "the settings now allow lost writes".to_owned(),
@@ -110,7 +146,7 @@ pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
         },
         Scale {
             kind: "not-durable",
-            level: &disks,
+            level: &|visit| disks(visit.workload),
             detail: text,
             tell: &|direction, _, _| match direction {
                 Direction::Worse => "losing one disk can now lose acknowledged writes".to_owned(),
@@ -119,7 +155,7 @@ pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
         },
         Scale {
             kind: "less-available",
-            level: &|workload| availability(workload, history.tonight.workload),
+            level: &|visit| availability(visit.workload, tonight),
             detail: &|level| format!("survives-{}", level.text),
             tell: &|direction, before, now| {
                 moved("the number of nodes that may fail", direction, before, now)
@@ -127,27 +163,29 @@ pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
         },
         Scale {
             kind: "smaller-quorums",
-            level: &quorums,
+            level: &|visit| quorums(visit.workload),
             detail: text,
             tell: &|direction, before, now| moved("the measured quorums", direction, before, now),
         },
     ];
-    let mut changes = replay(&scales, history);
     let kinds: BTreeSet<&String> =
         history.visits().flat_map(|visit| visit.workload.faults.keys()).collect();
+    let mut fault_levels = Vec::new();
     for kind in kinds {
-        let scale = Scale {
-            kind: "untested",
-            level: &|workload| fault(workload, kind),
-            detail: text,
-            tell: &|direction, _, _| match direction {
-                Direction::Worse => format!("the fault {kind} is no longer tested"),
-                _ => format!("the fault {kind} is now tested"),
-            },
-        };
-        changes.extend(replay(&[scale], history));
+        fault_levels.push(move |visit: Visit<'_>| {
+            Some(Level::number(faults::is_tested(history, visit, kind)?.into(), kind))
+        });
     }
-    changes
+    let of_faults = fault_levels.iter().map(|level| Scale {
+        kind: "untested",
+        level,
+        detail: text,
+        tell: &|direction, kind, _| match direction {
+            Direction::Worse => format!("the fault {kind} is no longer tested"),
+            _ => format!("the fault {kind} is now tested"),
+        },
+    });
+    replay(&of_settings.into_iter().chain(of_faults).collect::<Vec<_>>(), history)
 }
 
 /// A fall below the level that nights are held to.
@@ -177,7 +215,7 @@ fn replay(scales: &[Scale<'_>], history: &History<'_>) -> Vec<Change> {
     for visit in history.visits() {
         let mut kept = Vec::new();
         for (place, (scale, track)) in scales.iter().zip(&mut tracks).enumerate() {
-            let Some(level) = (scale.level)(visit.workload) else { continue };
+            let Some(level) = (scale.level)(visit) else { continue };
             let is_accepted = history.is_accepted(&scale.id(history, &level));
             if track.add(visit, &level, is_accepted) {
                 kept.push((place, level));

@@ -28,6 +28,7 @@ fn is_comparable(one: &OfWorkload, other: &OfWorkload) -> bool {
     one.profile.as_ref().zip(other.profile.as_ref()).is_some_and(|(one, other)| {
         (&one.guarantee, one.is_durable, one.failures_survived, &one.faults)
             == (&other.guarantee, other.is_durable, other.failures_survived, &other.faults)
+            && one.draws_like(other)
             && LOAD.iter().all(|name| one.settings.get(*name) == other.settings.get(*name))
     })
 }

@@ -3,17 +3,19 @@
 //! Each night goes through the earlier ones again. So a change for the worse stays open until it is undone or accepted, and
 //! an acceptance can expire or be withdrawn, like that of a finding.
 
+mod faults;
 mod levels;
 mod metrics;
 #[cfg(test)]
 mod tests;
+mod undone;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use super::profile::LOAD;
-use super::{Known, Night, OfWorkload, Status};
+use super::{Known, Night, OfWorkload, Profile, Status};
 use crate::campaigns::torture::Metric;
 use crate::support::sort::StableSort as _;
 use crate::support::wording::abridged;
@@ -57,6 +59,9 @@ pub struct Change {
     pub status: Option<Status>,
     /// From its entry in the file of known findings.
     pub reason: Option<String>,
+    /// If it says that an accepted change is gone: the identifier of the entry that can be removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unneeded_entry: Option<String>,
 }
 
 /// One night of a workload.
@@ -67,6 +72,7 @@ struct Visit<'n> {
 }
 
 /// The nights of a workload.
+#[derive(Clone)]
 struct History<'n> {
     earlier: Vec<Visit<'n>>,
     tonight: Visit<'n>,
@@ -127,9 +133,8 @@ pub(super) fn compare(night: &mut Night, earlier: &[Night], known: Option<&Known
             continue;
         };
         let first = changes.len();
-        changes.extend(levels::changes(&history));
-        changes
-            .extend(Metric::ALL.into_iter().filter_map(|metric| metrics::change(&history, metric)));
+        changes.extend(history.ranked_changes());
+        changes.extend(undone::notes(&history, &changes[first..]));
         let mut neutral = history.differences(last);
         // A change for the worse has already named its causes.
         neutral.retain(|text| !changes[first..].iter().any(|change| change.text.contains(text)));
@@ -166,10 +171,33 @@ fn dropped_workloads(night: &Night, last: &Night) -> Option<Change> {
         since: None,
         status: None,
         reason: None,
+        unneeded_entry: None,
     })
 }
 
 impl<'n> History<'n> {
+    /// The changes for the worse and for the better.
+    fn ranked_changes(&self) -> Vec<Change> {
+        let mut changes = levels::changes(self);
+        changes.extend(Metric::ALL.into_iter().filter_map(|metric| metrics::change(self, metric)));
+        changes
+    }
+
+    /// Whether a night came just before the upgrade. An earlier release has passed what changed before
+    /// that night, so the rules that it lacked must look no further back.
+    fn is_last_of_earlier_release(&self, visit: Visit<'_>) -> bool {
+        let is_earlier = |visit: Visit<'_>| {
+            visit.workload.profile.as_ref().is_none_or(Profile::is_of_earlier_release)
+        };
+        let mut later = self.visits().skip_while(|other| !std::ptr::eq(other.night, visit.night));
+        let follows = |next: Visit<'_>| {
+            // The nights between the two may have been pruned.
+            let previous = next.workload.previous_night.as_ref();
+            !is_earlier(next) && previous.is_none_or(|start| *start == visit.night.about.started)
+        };
+        is_earlier(visit) && later.nth(1).is_some_and(follows)
+    }
+
     fn id(&self, kind: &str, detail: &str) -> String {
         let parts = [self.tonight.workload.subject(), kind, detail].map(slug);
         parts.join(".")
@@ -190,6 +218,7 @@ impl<'n> History<'n> {
             since: None,
             status: None,
             reason: None,
+            unneeded_entry: None,
         }
     }
 
