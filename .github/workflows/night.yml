@@ -45,6 +45,10 @@ on:
         description: Name of the archive, different for each call in a repository
         type: string
         default: quorate
+      new-archive:
+        description: Start a new archive if there is none, as the first run of a workflow does
+        type: boolean
+        default: false
       release:
         description: URL of the folder with the files of this version's release; without it, the source is built
         type: string
@@ -127,7 +131,11 @@ jobs:
           path: quorate-ci
       # Artifacts are tar files, since they would lose permissions and hidden files otherwise.
       - name: Prepare
+        env:
+          NIGHT_NEW_ARCHIVE: ${{ inputs.new-archive }}
+          NIGHT_HOW_TO_START: run one night with the input new-archive
         run: |
+          if [ "$GITHUB_RUN_NUMBER.$GITHUB_RUN_ATTEMPT" = 1.1 ]; then export NIGHT_NEW_ARCHIVE=true; fi
           quorate-source/docs/ci/night.sh prepare "$GITHUB_RUN_ID $GITHUB_RUN_ATTEMPT"
           tar -cf quorate-ci/kit.tar quorate-ci/kit
       - uses: actions/upload-artifact@v6

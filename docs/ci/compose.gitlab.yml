@@ -1,7 +1,8 @@
 # Tests the cluster of a Compose file under faults, on a GitLab runner with a shell executor, Docker and sudo.
 consistency:
   script:
-    - cargo install --locked --git "$CI_SERVER_URL/YOUR-GROUP/quorate.git" --branch main quorate
+    # Outside the checkout, whose rust-toolchain.toml may name a compiler that is too old.
+    - (cd "$(mktemp -d)" && cargo install --locked --git "$CI_SERVER_URL/YOUR-GROUP/quorate.git" --branch main quorate)
     - docker compose -f workloads/existing/compose.yaml up --detach
     - sudo "$(command -v quorate)" run workloads/existing/redis.toml --seed "$CI_PIPELINE_ID" --store runs
   after_script:

@@ -1,6 +1,8 @@
 on:
   schedule: [cron: "17 2 * * *"]
   workflow_dispatch:
+    inputs:
+      new-archive: { description: Start a new archive if there is none, type: boolean }
 permissions: { actions: read, contents: read }
 jobs:
   night:
@@ -8,3 +10,4 @@ jobs:
     with:
       workloads: consistency/*.toml
       known: known-findings.toml
+      new-archive: ${{ inputs.new-archive == true }}

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The steps of a night on GitHub Actions and GitLab. They run in the root of the repository under test, and take their
-# settings from variables NIGHT_*, one for each input in README.md.
+# settings from variables NIGHT_*, one for each input in README.md. Without an archive, a night only starts if
+# NIGHT_NEW_ARCHIVE is true.
 #
 #   night.sh prepare ID   fills quorate-ci/kit with all that later jobs need; ID determines the seeds
 #   night.sh shard I N    runs a shard into quorate-ci/part-I
@@ -33,8 +34,12 @@ prepare() {
         mv "$archive" "$kit/archive"
     elif [ -f "$packed" ]; then
         tar --extract --no-same-owner --file "$packed" --directory "$kit"
-    else
+    elif [ "${NIGHT_NEW_ARCHIVE-}" = true ]; then
         echo "There is no archive of earlier nights: this night starts one."
+    else
+        # Nothing is saved, so each later night fails too.
+        fail "there is no archive of earlier nights, so a worse night could pass." \
+            "To start a new one, ${NIGHT_HOW_TO_START:-set NIGHT_NEW_ARCHIVE=true for one night}."
     fi
 }
 

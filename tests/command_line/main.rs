@@ -66,8 +66,6 @@ mod price;
 mod procedures;
 mod proofs;
 #[cfg(unix)]
-mod ranked_nights;
-#[cfg(unix)]
 mod reach;
 #[cfg(unix)]
 mod recipes;
@@ -90,8 +88,6 @@ mod shell;
 mod skip;
 #[cfg(target_os = "linux")]
 mod stated_limits;
-#[cfg(unix)]
-mod stopped_nights;
 mod sweep;
 mod tables;
 mod time_limit;

@@ -42,6 +42,10 @@ class GitHub:
     caches: dict[str, Path] = field(default_factory=dict)
     artifacts: list[Artifact] = field(default_factory=list)
     runs: int = 0
+    # The numbers of the runs that were for pull requests, as far as GitHub still has them.
+    pull_requests: list[int] = field(default_factory=list)
+    # Its variables and secrets.
+    settings: dict[str, dict[str, str]] = field(default_factory=lambda: {"secrets": {}, "vars": {}})
     workflow: dict[Any, Any] = field(default_factory=lambda: WORKFLOW)
     # Who runs the steps, unless it is 0.
     user: int = 0
@@ -54,6 +58,11 @@ class GitHub:
         self.runs += 1
         defaults = {name: declared.get("default", "") for name, declared in INPUTS.items()}
         return Run(self, self.runs, defaults | inputs)
+
+    def list_pull_requests(self) -> None:
+        path = "/api/repos/user/store/actions/workflows/quorate.yml/runs?event=pull_request&per_page=100"
+        listed = [{"run_number": number} for number in self.pull_requests]
+        self.server.files[path] = json.dumps({"workflow_runs": listed}).encode()
 
     def list_artifacts(self, name: str) -> None:
         listed = [
@@ -97,6 +106,7 @@ class Run:
         assert machine.evaluate(job.get("if", "'yes'"), context), f"{name} is skipped"
         self.github.list_artifacts(f"{self.inputs['name']}.archive")
         self.github.list_artifacts("quorate-nights")
+        self.github.list_pull_requests()
         machine.variables |= machine.fill_all(self.github.workflow["env"] | job.get("env", {}), context)
         context = machine.steps(job["steps"], context)
         outputs = machine.fill_all(job.get("outputs", {}), context)
@@ -136,8 +146,7 @@ class Machine:
             },
             "job": {"workflow_repository": "makers/quorate", "workflow_sha": "f" * 40},
             "runner": {"arch": "X64", "temp": str(self.temp)},
-            "secrets": {},
-            "vars": {},
+            **self.github.settings,
         }
         self.variables = environment(self.github.root) | {
             "GITHUB_API_URL": f"{self.github.server.url}/api",
@@ -145,8 +154,10 @@ class Machine:
             "GITHUB_REPOSITORY": "user/store",
             "GITHUB_RUN_ATTEMPT": str(run.attempt),
             "GITHUB_RUN_ID": str(run.id),
+            "GITHUB_RUN_NUMBER": str(run.id),
             "GITHUB_SHA": run.commit,
             "GITHUB_STEP_SUMMARY": str(self.summary),
+            "GITHUB_WORKFLOW_REF": "user/store/.github/workflows/quorate.yml@refs/heads/main",
             "RUNNER_TEMP": str(self.temp),
         }
 

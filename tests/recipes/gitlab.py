@@ -1,4 +1,4 @@
-"""As much of GitLab as the template uses. Each job gets an empty machine; caches and artifacts outlast it."""
+"""As much of GitLab as the recipes use. Each job gets an empty machine; caches and artifacts outlast it."""
 
 import base64
 import re
@@ -14,6 +14,9 @@ from support import PROJECT, RECIPES, Repository, Server, call, documents, envir
 HEADER, JOBS = documents(RECIPES / "gitlab.yml")
 INPUTS = HEADER["spec"]["inputs"]
 INPUT = re.compile(r"\$\[\[ inputs\.([\w-]+) ]]")
+# The variables of the pipeline that starts an archive, and of the schedule of the nights.
+FIRST = {"CI_PIPELINE_SOURCE": "web", "QUORATE_NIGHT": "first"}
+NIGHTLY = {"CI_PIPELINE_SOURCE": "schedule", "QUORATE_NIGHT": "yes"}
 
 
 def interpolated(value: Any, inputs: dict[str, Any]) -> Any:
@@ -47,12 +50,34 @@ class GitLab:
     def directory(self) -> Path:
         return Path(tempfile.mkdtemp(dir=self.root))
 
-    def start(self, inputs: dict[str, Any]) -> "Pipeline":
+    def start(self, inputs: dict[str, Any], trigger: dict[str, str]) -> "Pipeline":
+        """Starts a pipeline of the template."""
         assert inputs.keys() <= INPUTS.keys()
-        self.pipelines += 1
         self.server.authorization = f"Basic {base64.b64encode(b'gitlab-ci-token:secret').decode()}"
         inputs = {name: inputs[name] if name in inputs else declared["default"] for name, declared in INPUTS.items()}
-        return Pipeline(self, self.pipelines, interpolated(JOBS, inputs))
+        return self.pipeline(interpolated(JOBS, inputs), trigger)
+
+    def pipeline(self, jobs: dict[str, Any], trigger: dict[str, str]) -> "Pipeline":
+        self.pipelines += 1
+        return Pipeline(self, self.pipelines, jobs, trigger)
+
+
+def is_true(condition: str, variables: dict[str, str]) -> bool:
+    """Evaluates variables and comparisons, joined by &&."""
+
+    def value(word: str) -> str:
+        return variables.get(word[1:], "") if word.startswith("$") else word.strip('"')
+
+    terms = [[value(word) for word in term.split(" == ")] for term in condition.split(" && ")]
+    return all(term[0] == term[1] if len(term) == 2 else term[0] for term in terms)
+
+
+def is_included(job: dict[str, Any], variables: dict[str, str]) -> bool:
+    """Whether a pipeline of a branch has the job."""
+    if "rules" not in job:
+        return not any(is_true(condition, variables) for condition in job.get("except", {}).get("variables", []))
+    matches = [rule for rule in job["rules"] if is_true(rule["if"], variables)]
+    return bool(matches) and matches[0].get("when") != "never"
 
 
 def copy(patterns: list[str], source: Path, to: Path) -> Path:
@@ -69,6 +94,7 @@ class Pipeline:
     gitlab: GitLab
     id: int
     jobs: dict[str, Any]
+    trigger: dict[str, str]
     artifacts: dict[tuple[str, int], Path] = field(default_factory=dict)
     log: str = ""
 
@@ -80,6 +106,7 @@ class Pipeline:
         """Runs a job, and returns its exit code."""
         gitlab = self.gitlab
         job = self.jobs[self.jobs[name]["extends"]] | self.jobs[name]
+        assert is_included(job, self.trigger), f"{name} is not in this pipeline"
         variables = environment(gitlab.root) | {
             "CI_API_V4_URL": f"{gitlab.server.url}/api",
             "CI_COMMIT_REF_SLUG": "main",
@@ -93,14 +120,17 @@ class Pipeline:
         }
         for variable, value in job["variables"].items():
             variables[variable] = value["value"] if isinstance(value, dict) else Template(value).substitute(variables)
-        caches = {Template(cache["key"]).substitute(variables): cache for cache in job.get("cache", [])}
+        variables |= self.trigger
+        # A key may also be a table with files.
+        caches = {Template(str(cache["key"])).substitute(variables): cache for cache in job.get("cache", [])}
 
         workspace = gitlab.directory()
         restored = [gitlab.caches[key] for key in caches if key in gitlab.caches]
         needed = [path for (of, _), path in self.artifacts.items() if of in job["needs"]]
         for path in [gitlab.repository.path, *restored, *needed]:
             shutil.copytree(path, workspace, dirs_exist_ok=True)
-        done = call(["bash", "-eo", "pipefail", "-c", "\n".join(job["script"])], workspace, variables)
+        script = "\n".join([*job.get("before_script", []), *job["script"]])
+        done = call(["bash", "-eo", "pipefail", "-c", script], workspace, variables)
         self.log += done.stdout
 
         def is_saved(what: dict[str, Any]) -> bool:

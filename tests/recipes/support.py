@@ -40,7 +40,7 @@ fault = "partition"
 """
 # Almost every run shows a read that is older than the one before it.
 BUGGY = CORRECT.replace('"abd"', '"lww"').replace("r = 2\nw = 2", "r = 1\nw = 3")
-CHANGE = re.compile(r"[\w-]+\.(?:weaker-guarantee|not-durable|less-available|more-[a-z-]+)\.[\w-]+")
+CHANGE = re.compile(r"[\w-]+\.(?:weaker-guarantee|not-durable|less-available|untested|more-[a-z-]+)\.[\w-]+")
 
 
 def documents(path: Path) -> list[Any]:

@@ -9,6 +9,7 @@ from github import Artifact, GitHub
 from support import RECIPES, documents, program
 
 EXAMPLE = documents(RECIPES / "github.yml")[0]["jobs"]["night"]["with"]
+NEW = {"new-archive": True}
 REGRESSED = r"regression tests: [1-9] failed"
 
 
@@ -21,7 +22,7 @@ def github(tmp_path, repository, server):
 def start(github, server):
     # Seeds depend on the ID of the run, and the number of runs is fixed, so every result is.
     small = {"release": server.release()[0], "shards": 2, "runs": "4", "options": "--ops 60\n--jobs 1"}
-    return lambda **inputs: github.start(EXAMPLE | small | inputs)
+    return lambda **inputs: github.start(EXAMPLE | {"new-archive": False} | small | inputs)
 
 
 def remembers(run, *nights):
@@ -59,7 +60,7 @@ def test_saved_findings_run_without_their_archive(start, repository):
     first = start(shards=1, name="other", **{"max-age": "90d", "max-size": "1MB"})
     assert first.night() == 1
     shutil.copytree(first.artifact("report") / "findings", repository.path / "saved")
-    second = start(shards=1, regressions="saved")
+    second = start(shards=1, regressions="saved", **NEW)
     assert second.night() == 1
     assert re.search(REGRESSED, second.summary)
     assert not remembers(second, first), "each name has its own archive"
@@ -81,8 +82,22 @@ def test_an_evicted_archive_comes_from_the_latest_artifact_of_the_branch(start, 
     assert remembers(second, first, second)
 
 
+def test_a_lost_archive_fails_every_night_until_a_new_one_is_started_by_hand(start, github):
+    first = start(shards=1)
+    assert first.night() == 0
+    github.caches.clear()
+    github.artifacts.clear()
+    first.attempt += 1
+    for lost in [start(shards=1), start(shards=1), first]:
+        assert lost.job("prepare") == 254
+        assert "new-archive" in lost.log
+    anew, later = start(shards=1, **NEW), start(shards=1, **NEW)
+    assert [anew.night(), later.night()] == [0, 0]
+    assert remembers(later, anew), "the input replaces no archive"
+
+
 def test_overlapping_nights_are_both_kept(start):
-    slow, fast = start(shards=1), start(shards=1)
+    slow, fast = start(shards=1), start(shards=1, **NEW)
     assert (slow.job("prepare"), slow.shards()) == (0, [0])
     assert fast.night() == 0
     assert slow.job("merge") == 0

@@ -1,10 +1,13 @@
-"""The jobs of `quorate init` are valid workflows, and download a release only once."""
+"""The jobs of `quorate init` are valid workflows, download a release only once, and notice a lost archive."""
 
 import os
+import shutil
 
 import pytest
 import yaml
-from support import VERSION, call, documents, environment, write
+from github import GitHub
+from gitlab import FIRST, NIGHTLY, GitLab, is_included
+from support import QUORATE, VERSION, Repository, call, documents, environment, program, write
 
 JOB = ".github/workflows/quorate.yml"
 REPLICAS = """services:
@@ -50,13 +53,14 @@ def test_a_release_is_downloaded_once(tmp_path, server):
     assert len(server.requests) == 1
 
 
-def test_a_build_from_source_leaves_its_url_in_no_cached_file(tmp_path):
+def test_a_build_from_source_ignores_the_toolchain_of_the_project_and_leaves_its_url_in_no_cached_file(tmp_path):
     source = tmp_path / "hunter2/quorate"
     write(source / "Cargo.toml", '[package]\nname = "quorate"\nversion = "1.0.0"\nedition = "2021"\n')
     write(source / "src/main.rs", "fn main() {}")
     commit = "git init && git add . && git -c user.name=test -c user.email=test@localhost commit -m all"
     assert call(["sh", "-c", commit], source, dict(os.environ)).returncode == 0
     init(tmp_path, "etcd")
+    write(tmp_path / "rust-toolchain.toml", f'[toolchain]\npath = "{tmp_path}/missing"\n')
     steps = documents(tmp_path / JOB)[0]["jobs"]["quorate"]["steps"]
     script = next(step["run"] for step in steps if "run" in step).replace("command -v quorate", "false")
     variables = {"QUORATE_SOURCE": source.as_uri(), "GITHUB_PATH": "paths", "CARGO_HOME": str(tmp_path / "cargo")}
@@ -97,3 +101,95 @@ def test_the_jobs_for_gitlab_use_the_stages_and_the_kind_of_pipelines_of_the_pro
     assert jobs[".quorate"]["stage"] in set(stages or ["test"]) - {".pre"}
     assert f'"{source}"' in jobs["quorate-explain"]["rules"][0]["if"]
     assert jobs["quorate"]["cache"][1]["when"] == "always"
+
+
+class Project(Repository):
+    """A repository with the job of `init` for a simulated Cassandra. Its nights are short, and have fixed seeds."""
+
+    def __init__(self, root, service):
+        self.path = root / "repository"
+        self.path.mkdir()
+        self.said = init(self.path, f"cassandra --rf 3 --read QUORUM --write QUORUM --ci {service}")
+        (file,) = self.path.glob(".git*/**/quorate.yml")
+        assert "--runs 200" in file.read_text()
+        self.jobs = yaml.safe_load(file.read_text().replace("--runs 200", "--runs 6 --ops 300 --jobs 1 --seed 1"))
+        program(root / "bin/quorate", f'exec "{QUORATE}" "$@"')
+
+    def weaken(self):
+        workload = self.path / "quorate.toml"
+        write(workload, workload.read_text().replace('"read" = "QUORUM"', '"read" = "ONE"'))
+
+
+@pytest.mark.parametrize("pull_requests", [0, 2])
+def test_on_github_a_lost_archive_never_turns_a_red_night_green(tmp_path, server, pull_requests):
+    project = Project(tmp_path, "github")
+    github = GitHub(tmp_path, project, server, workflow=project.jobs, runs=pull_requests)
+    # One more pull request arrives while the first night runs.
+    github.pull_requests = [*range(1, pull_requests + 1), 100]
+    first = github.start({})
+    assert first.job("quorate") == 0
+    project.weaken()
+    assert github.start({}).job("quorate") == 1
+    github.caches.clear()
+    assert github.start({"new-archive": True}).job("quorate") == 1, "the artifact replaces the cache"
+
+    github.caches.clear()
+    github.artifacts.clear()
+    first.attempt += 1
+    for lost in [github.start({}), github.start({}), first]:
+        assert lost.job("quorate") == 254
+        assert "no archive" in lost.log
+        github.caches.clear()
+        assert github.artifacts == []
+    assert [github.start(inputs).job("quorate") for inputs in [{"new-archive": True}, {}]] == [0, 0]
+
+
+def test_a_refusal_of_github_is_not_taken_for_the_first_night(tmp_path, server):
+    project = Project(tmp_path, "github")
+    github = GitHub(tmp_path, project, server, workflow=project.jobs)
+    github.list_pull_requests = lambda: None
+    assert github.start({}).job("quorate") != 0
+    assert github.artifacts == []
+
+
+def test_on_gitlab_a_lost_archive_never_turns_a_red_night_green(tmp_path, server):
+    project = Project(tmp_path, "gitlab")
+    gitlab = GitLab(tmp_path, project, server)
+
+    def nights(*triggers):
+        return [gitlab.pipeline(project.jobs, trigger).job("quorate") for trigger in triggers]
+
+    assert nights(NIGHTLY, FIRST) == [254, 0]
+    project.weaken()
+    assert nights(NIGHTLY, FIRST) == [1, 1]
+    gitlab.caches.clear()
+    assert nights(NIGHTLY, NIGHTLY | {"QUORATE_NIGHT": "first"}, NIGHTLY | {"CI_PIPELINE_SOURCE": "web"}) == [254] * 3
+    assert nights(FIRST, NIGHTLY) == [0, 0]
+
+
+def test_on_gitlab_the_printed_rules_keep_a_night_and_the_other_jobs_apart(tmp_path):
+    project = Project(tmp_path, "gitlab")
+    rules, without_rules = (yaml.safe_load(line) for line in project.said.splitlines() if "$QUORATE_NIGHT" in line)
+    deploy = {"rules": [*rules, {"if": "$CI_COMMIT_BRANCH"}]}
+    for trigger in [FIRST, NIGHTLY, *({"CI_PIPELINE_SOURCE": source} for source in ["schedule", "web", "push"])]:
+        variables, is_night = trigger | {"CI_COMMIT_BRANCH": "main"}, "QUORATE_NIGHT" in trigger
+        included = [is_included(job, variables) for job in [project.jobs["quorate"], deploy, without_rules]]
+        assert included == [is_night, not is_night, not is_night]
+    scripts = [*project.jobs[".quorate"]["before_script"], *project.jobs["quorate"]["script"]]
+    file = write(tmp_path / "job.sh", "\n".join(scripts))
+    assert call(["shellcheck", "--shell=bash", file], tmp_path, dict(os.environ)).returncode == 0
+
+
+@pytest.mark.parametrize("kinds", [["vars"], ["secrets"], ["secrets", "vars"]])
+def test_on_github_the_source_is_a_secret_or_else_a_variable(tmp_path, server, kinds):
+    project = Project(tmp_path, "github")
+    shutil.rmtree(tmp_path / "bin")
+    job = project.jobs["jobs"]["quorate"]
+    job["steps"] = [next(step for step in job["steps"] if "run" in step)]
+    job["env"]["PATH"] = "/usr/bin:/bin"
+    github = GitHub(tmp_path, project, server, workflow=project.jobs)
+    _, path = server.release()
+    for kind, url in zip(kinds, [server.url + path, f"{server.url}/other.tar.gz"], strict=False):
+        github.settings[kind]["QUORATE_SOURCE"] = url
+    assert github.start({}).job("quorate") == 0
+    assert server.requests == [path]
