@@ -165,7 +165,26 @@ fn after_an_upgrade_only_the_last_night_of_the_earlier_release_counts_for_assump
     as_of_last_release(&shell);
     assert_eq!(worse(&night(&shell, QUORUM, "")), [].into());
     fs::remove_dir_all(&stores(&shell)[1]).unwrap();
-    assert_eq!(worse(&night(&shell, QUORUM, "")), [].into(), "after pruning");
+    assert_eq!(worse(&night(&shell, QUORUM, "")), [].into(), "without that night");
+}
+
+#[test]
+fn a_corrected_answer_about_the_same_settings_is_no_change() {
+    const ID: &str = "kafka.not-durable.lost-writes";
+    const LOSSY: &str = "kafka --rf 3 --acks 1";
+    let shell = Shell::new();
+    night(&shell, "kafka --rf 3 --acks all --min-insync 2", "");
+    night(&shell, LOSSY, "");
+    as_of_last_release(&shell);
+    assert!(worse(&night(&copy_of(&shell), LOSSY, "")).contains(ID));
+
+    let path = stores(&shell)[1].join("summary.json");
+    let summary = fs::read_to_string(&path).unwrap();
+    fs::write(path, summary.replace(r#""is_durable":false"#, r#""is_durable":null"#)).unwrap();
+    for options in ["--max-size 1kB", ""] {
+        let line = format!("torture {LOSSY} --runs 1 --ops 60 --archive nights {options}");
+        assert!(!shell.quorate(&line).out.contains(ID), "{options}");
+    }
 }
 
 /// Follows the advice of each night for every sequence of three guarantees, of which the two lower ones are accepted.

@@ -128,6 +128,17 @@ impl Profile {
         self.needs_clocks.is_none()
     }
 
+    /// Whether both have the same cluster and faults, as far as profiles show. The load may differ.
+    pub(super) fn has_settings_of(&self, other: &Self) -> bool {
+        let mut names = self.settings.keys().chain(other.settings.keys());
+        let is_same = |name: &String| {
+            LOAD.contains(&name.as_str())
+                || name == EXPECT
+                || self.settings.get(name) == other.settings.get(name)
+        };
+        (&self.guarantee, &self.faults) == (&other.guarantee, &other.faults) && names.all(is_same)
+    }
+
     /// A power failure is also a crash.
     pub(super) fn asks_for(&self, kind: &str) -> bool {
         self.faults.contains(kind) || kind == "crash" && self.faults.contains(POWER_FAILURE)

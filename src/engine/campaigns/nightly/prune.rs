@@ -70,7 +70,8 @@ impl Archive {
     }
 }
 
-/// The nights that the next one is compared with: the last of each workload, and those of its changes for the worse.
+/// The nights that the next one is compared with: the last of each workload, those of its changes for the worse, and the
+/// two around an upgrade.
 fn still_compared(nights: &[Night]) -> Vec<&Night> {
     let (mut subjects, mut starts, mut compared) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for night in nights.iter().rev() {
@@ -81,6 +82,15 @@ fn still_compared(nights: &[Night]) -> Vec<&Night> {
                 {
                     starts.extend(change.since.iter().flat_map(|since| [since, &change.reference]));
                 }
+            }
+        }
+    }
+    for (place, night) in nights.iter().enumerate() {
+        for workload in night.workloads.iter().filter(|workload| workload.runs > 0) {
+            let mut earlier = nights[..place].iter().rev();
+            let previous = earlier.find_map(|one| Some((one, one.counterpart(workload)?)));
+            if let Some((previous, _)) = previous.filter(|(_, own)| workload.is_upgrade_of(own)) {
+                compared.extend([previous, night]);
             }
         }
     }

@@ -84,9 +84,19 @@ fn local_guarantee(workload: &OfWorkload, tonight: &OfWorkload) -> Option<Level>
     Some(Level { rank: Rank::Guarantee(condition_named(name)?, None), text: name.clone() })
 }
 
-fn durability(workload: &OfWorkload) -> Option<Level> {
-    let is_durable = workload.profile.as_ref()?.is_durable?;
+/// An earlier release may have judged the same settings otherwise. That is no change, so its nights then say nothing.
+fn durability(workload: &OfWorkload, was_corrected: bool) -> Option<Level> {
+    let profile = workload.profile.as_ref()?;
+    let is_durable =
+        profile.is_durable.filter(|_| !(was_corrected && profile.is_of_earlier_release()))?;
     Some(Level::number(is_durable.into(), "lost writes"))
+}
+
+fn has_corrected_durability(history: &History<'_>) -> bool {
+    let profiles = history.upgrade().and_then(|(last, first)| {
+        last.workload.profile.as_ref().zip(first.workload.profile.as_ref())
+    });
+    profiles.is_some_and(|(old, new)| old.is_durable != new.is_durable && old.has_settings_of(new))
 }
 
 fn disks(workload: &OfWorkload) -> Option<Level> {
@@ -120,6 +130,7 @@ fn moved(what: &str, direction: Direction, before: &str, now: &str) -> String {
 pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
     let text = &|level: &Level| level.text.clone();
     let tonight = history.tonight.workload;
+    let was_corrected = has_corrected_durability(history);
     let of_settings = [
         Scale {
             kind: "weaker-guarantee",
@@ -137,7 +148,7 @@ pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
         },
         Scale {
             kind: "not-durable",
-            level: &|visit| durability(visit.workload),
+            level: &|visit| durability(visit.workload, was_corrected),
             detail: text,
             tell: &|direction, _, _| match direction {
                 Direction::Worse => "the settings now allow lost writes".to_owned(),

@@ -183,19 +183,18 @@ impl<'n> History<'n> {
         changes
     }
 
-    /// Whether a night came just before the upgrade. An earlier release has passed what changed before
-    /// that night, so the rules that it lacked must look no further back.
+    /// The last night of an earlier release, and the night after it.
+    fn upgrade(&self) -> Option<(Visit<'n>, Visit<'n>)> {
+        let mut pairs = self.visits().zip(self.visits().skip(1));
+        let (last, first) = pairs.find(|(one, next)| next.workload.is_upgrade_of(one.workload))?;
+        // The nights between the two may have been deleted.
+        let previous = first.workload.previous_night.as_ref();
+        previous.is_none_or(|start| *start == last.night.about.started).then_some((last, first))
+    }
+
+    /// An earlier release has passed what changed before its last night, so the rules that it lacked look no further back.
     fn is_last_of_earlier_release(&self, visit: Visit<'_>) -> bool {
-        let is_earlier = |visit: Visit<'_>| {
-            visit.workload.profile.as_ref().is_none_or(Profile::is_of_earlier_release)
-        };
-        let mut later = self.visits().skip_while(|other| !std::ptr::eq(other.night, visit.night));
-        let follows = |next: Visit<'_>| {
-            // The nights between the two may have been pruned.
-            let previous = next.workload.previous_night.as_ref();
-            !is_earlier(next) && previous.is_none_or(|start| *start == visit.night.about.started)
-        };
-        is_earlier(visit) && later.nth(1).is_some_and(follows)
+        self.upgrade().is_some_and(|(last, _)| std::ptr::eq(last.night, visit.night))
     }
 
     fn id(&self, kind: &str, detail: &str) -> String {
@@ -312,6 +311,13 @@ impl OfWorkload {
 
     pub fn measured_quorums(&self) -> Option<String> {
         self.quorums.map(|quorums| quorums.to_string())
+    }
+
+    /// Whether an earlier release has run `before`, but not this one.
+    pub(super) fn is_upgrade_of(&self, before: &Self) -> bool {
+        let is_earlier =
+            |one: &Self| one.profile.as_ref().is_none_or(Profile::is_of_earlier_release);
+        is_earlier(before) && !is_earlier(self)
     }
 
     /// Whether a conclusive run had this kind of fault. A power failure is also a crash.
