@@ -49,6 +49,10 @@ mod missing_features;
 mod newcomers;
 #[cfg(unix)]
 mod next;
+#[cfg(unix)]
+mod night_ranks;
+#[cfg(unix)]
+mod night_recovery;
 mod nightly;
 #[cfg(unix)]
 mod nights;
