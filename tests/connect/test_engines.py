@@ -206,6 +206,84 @@ def test_a_question_repeats_no_job_on_data_that_exists(host: Containers, storage
     assert values() == ["500"] * 3
 
 
+REDIS = "redis-server --dir /data --appendonly yes --appendfsync always --protected-mode no"
+RESET = "until redis-cli set stock 0 | grep OK; do sleep 0.2; done; redis-cli shutdown"
+AWAITED = {"depends_on": {"prime": {"condition": "service_completed_successfully"}}}
+# Jobs that start a server of their own on the data. Nothing in the second script shows that it ends.
+OFFLINE_JOBS = {"background": f"{REDIS} & {RESET}; wait", "foreground": f"({RESET}) & exec {REDIS}"}
+
+
+def fill_offline(host: Containers, storage: str, job: str, server: dict) -> str:
+    """A project whose job has filled the data, after which the user has changed it. Only the server runs."""
+    volumes = {"volumes": [f"{storage}:/data"]}
+    services = {"prime": service(OFFLINE_JOBS[job], **volumes), "kv": server | volumes | {"container_name": "kv"}}
+    file = describe(host, "shop/compose.yaml", services, volumes={"stock": {}})
+    host.compose("up", "prime", file=file)
+    assert stock(host, file) == "0"
+    host.engine("exec", "kv", "redis-cli", "set", "stock", "500")
+    return file
+
+
+def stock(host: Containers, file: str) -> str:
+    """Starts only the server, and reads the user's key."""
+    host.compose("up", "-d", "--no-deps", "kv", file=file)
+    host.until(lambda: "PONG" in host.engine("exec", "kv", "redis-cli", "ping"))
+    return host.engine("exec", "kv", "redis-cli", "get", "stock").strip()
+
+
+@pytest.mark.parametrize("host", [Docker], indirect=True)
+@pytest.mark.parametrize("storage", ["stock", "./stock"], ids=["volume", "folder"])
+@pytest.mark.parametrize("job", OFFLINE_JOBS)
+@pytest.mark.parametrize(
+    "server",
+    [service(f"exec {REDIS}", **AWAITED), service(f"exec {REDIS}", ports=["127.0.0.1::6379"])],
+    ids=["awaits", "publishes"],
+)
+def test_a_question_starts_no_job_that_looks_like_a_server(
+    host: Containers, storage: str, job: str, server: dict
+) -> None:
+    file = fill_offline(host, storage, job, server)
+    for step in ("ps", "stop", "down"):
+        host.compose(step, file=file)
+        before = [line.split()[:3] for line in state(host)]
+        for command in ("explain", "doctor"):
+            called = host.quorate(command, "--compose", file)
+            assert called.code == 0, called
+            assert (step != "ps") == ("could change your data: prime" in called.text), called
+        assert [line.split()[:3] for line in state(host)] == before
+        assert stock(host, file) == "500", step
+
+
+@pytest.mark.parametrize("host", [Docker], indirect=True)
+def test_two_scripts_on_one_volume_need_the_name_of_the_server(host: Containers) -> None:
+    file = fill_offline(host, "stock", "foreground", service(f"exec {REDIS}"))
+    host.compose("stop", file=file)
+    before = state(host)
+    for more in ([], ["--connect", "redis://kv,prime"]):
+        called = host.quorate("explain", "--compose", file, *more)
+        assert called.code == 254 and "both write to shop_stock" in called.text, called
+        assert state(host) == before
+    assert host.quorate("explain", "--compose", file, "--connect", "redis://kv").code == 0
+    assert stock(host, file) == "500"
+
+    host.compose("stop", file=file)
+    host.compose("run", "--detach", "kv", file=file)
+    called = host.quorate("explain", "--compose", file, "--connect", "redis://kv")
+    assert called.code == 254 and "runs, and writes to shop_stock" in called.text, called
+
+
+def test_nodes_may_share_certificates_and_wait_for_their_server(host: Containers) -> None:
+    host.write("shop/shared/ca.pem", "")
+    services = etcd("abc", restart="unless-stopped")
+    for name, member in services.items():
+        member["volumes"] = [f"{name * 2}:/data", "./shared:/shared", "certs:/certs"]
+    services["c"]["command"][2] = services["c"]["command"][2].removeprefix("exec ") + " & wait"
+    volumes = {name: {} for name in ("aa", "bb", "cc", "certs")}
+    file = describe(host, "shop/compose.yaml", services, volumes=volumes)
+    host.compose("up", "--no-start", file=file)
+    assert members(host, file) == (3, 0)
+
+
 @pytest.mark.parametrize("signal", ["INT", "KILL"])
 def test_a_signal_at_any_step_of_a_start_leaves_nothing(host: Containers, signal: str) -> None:
     services = etcd("abc", volumes=["/data", "new:/new"]) | {"job": service("true", depends_on=["a"])}

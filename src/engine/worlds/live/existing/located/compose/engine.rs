@@ -34,6 +34,14 @@ pub(super) struct Resource {
     pub(super) name: String,
 }
 
+/// Storage that a container may write.
+#[derive(Debug, Clone)]
+pub(super) struct Mount {
+    /// An absolute path of the engine's host, or the name of a volume with its `subpath`.
+    pub(super) source: PathBuf,
+    pub(super) destination: PathBuf,
+}
+
 /// A container, with what only its engine knows.
 #[derive(Debug, Clone)]
 pub(super) struct Inspected {
@@ -49,8 +57,7 @@ pub(super) struct Inspected {
     pub(super) created: String,
     /// The ports inside that it publishes whenever it runs.
     pub(super) bound_ports: Vec<u16>,
-    /// The paths of the engine's host that it may write.
-    pub(super) bind_mounts: Vec<PathBuf>,
+    pub(super) writable: Vec<Mount>,
     /// Each of its paths that is mounted from the engine's host, with the path there.
     pub(super) sources: Vec<(PathBuf, PathBuf)>,
     /// Its named volumes in a place such as `/data` or `/var/lib/etcd`.
@@ -91,6 +98,23 @@ fn data_volume(mount: &Json) -> Option<String> {
     let is_for_data =
         ["data", "/var/lib/"].iter().any(|part| text(&mount["Destination"]).contains(part));
     (is_for_data && !is_anonymous).then_some(name)
+}
+
+fn writable_mounts(json: &Json) -> Vec<Mount> {
+    let mut writable = Vec::new();
+    for mount in json["Mounts"].as_array().into_iter().flatten() {
+        let mut source = match mount["Type"].as_str() {
+            _ if mount["RW"] == false => continue,
+            Some("bind") => PathBuf::from(text(&mount["Source"])),
+            Some("volume") => PathBuf::from(text(&mount["Name"])),
+            _ => continue,
+        };
+        let mut requests = json["HostConfig"]["Mounts"].as_array().into_iter().flatten();
+        let request = requests.find(|request| request["Target"] == mount["Destination"]);
+        source.extend(request.and_then(|request| request["VolumeOptions"]["Subpath"].as_str()));
+        writable.push(Mount { source, destination: text(&mount["Destination"]).into() });
+    }
+    writable
 }
 
 /// The files in the labels of a container.
@@ -233,10 +257,7 @@ impl Inspected {
             bound_ports: bindings
                 .filter_map(|(port, _)| port.strip_suffix("/tcp")?.parse().ok())
                 .collect(),
-            bind_mounts: mounts("bind")
-                .filter(|mount| mount["RW"] == true)
-                .map(|mount| text(&mount["Source"]).into())
-                .collect(),
+            writable: writable_mounts(json),
             sources: mounts("bind")
                 .map(|mount| (text(&mount["Destination"]).into(), text(&mount["Source"]).into()))
                 .collect(),
@@ -249,6 +270,11 @@ impl Inspected {
             resources: resources.map(|(kind, name)| Resource { kind, name }).collect(),
             tmpfs: tmpfs.chain(mounts("tmpfs").map(|mount| text(&mount["Destination"]))).collect(),
         }
+    }
+
+    /// The paths of the engine's host that it may write.
+    pub(super) fn bind_mounts(&self) -> impl Iterator<Item = &PathBuf> {
+        self.writable.iter().map(|mount| &mount.source).filter(|source| source.is_absolute())
     }
 
     /// Its files, for a message.

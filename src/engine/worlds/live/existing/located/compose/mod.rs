@@ -1,6 +1,8 @@
 //! The cluster of a Compose file.
 
+mod choice;
 mod commands;
+mod data;
 mod engine;
 mod host;
 mod ports;
@@ -8,6 +10,7 @@ mod project;
 mod script;
 mod servers;
 mod started;
+mod stated;
 
 use std::path::Path;
 use std::thread::sleep;

@@ -11,6 +11,7 @@ use std::time::Duration;
 use quorate_checker::Cancel;
 
 use super::engine::{Engine, Inspected};
+use super::stated::Lifetimes;
 use crate::support::escape::shell_word;
 use crate::support::text::warn_once;
 use crate::worlds::live::existing::shell::{output, output_until};
@@ -138,6 +139,16 @@ impl Project {
         let mut name = name.unwrap_or_else(|| folder.to_string_lossy().to_lowercase());
         name.retain(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
         name
+    }
+
+    pub(super) fn lifetimes(&self) -> Result<Lifetimes, String> {
+        let mut lifetimes = Lifetimes::default();
+        lifetimes.read(&self.compose(&["config"])?)?;
+        // A service of an inactive profile may await a job, too. Not every Compose can list those.
+        if let Ok(config) = self.compose(&["--profile", "*", "config"]) {
+            _ = lifetimes.read(&config);
+        }
+        Ok(lifetimes)
     }
 
     /// Whether `up` would take a container for that of one of the services, whichever file it comes from.

@@ -1,16 +1,18 @@
 //! Tells the servers of a database from jobs and applications, while none of them runs.
 //!
 //! A seed job often has the image and the variables of its server, and names the server in its arguments, as in
-//! `psql -h postgres`. It may even share a script with the server. So a container only counts if its command cannot end
-//! in anything but a server, or if it has a port or a volume that only a server would have. The others are not started.
+//! `psql -h postgres`. It may even share a script with the server. So what the file states comes first. A script only
+//! counts if it cannot end in anything but a server, or if the file confirms it.
 
 use std::path::Path;
 
 use serde_json::Value as Json;
 
 use super::super::recognise::word;
+use super::choice::Role;
 use super::engine::{Engine, Inspected, run, texts};
 use super::script::{SimpleCommand, commands};
+use super::stated::Lifetimes;
 use crate::databases::live::{Existing, System, TestData};
 use crate::manifests::server_of_image;
 
@@ -40,31 +42,13 @@ const USER_SWITCHES: [&str; 4] = ["gosu", "su-exec", "su", "runuser"];
 /// A job may start a server for a moment, to load data into its files.
 const JOB_NAMES: [&str; 10] =
     ["init", "setup", "migrat", "load", "restore", "import", "job", "fixture", "reset", "backup"];
-/// The files in a folder that only configures a server.
-const CONFIGURATION: [&str; 17] = [
-    "acl",
-    "cfg",
-    "cnf",
-    "conf",
-    "cql",
-    "crt",
-    "gitkeep",
-    "hcl",
-    "js",
-    "key",
-    "md",
-    "pem",
-    "properties",
-    "sh",
-    "sql",
-    "yaml",
-    "yml",
-];
 
 /// Whether a command starts a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Starts {
     Never,
+    /// The script then waits. A job that fills the files of a server looks the same.
+    InBackground,
     /// A variable or an argument decides that.
     Maybe,
     Always,
@@ -73,16 +57,20 @@ enum Starts {
 /// Returns the text of a script by its name.
 type Read<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// Whether a container runs a node or a helper of a database.
-pub(super) fn is_server(
+/// How much shows that a container runs a node or a helper of a database.
+pub(super) fn role(
     engine: Engine,
     inspected: &Inspected,
     all: &[Inspected],
+    lifetimes: &Lifetimes,
     url: Option<&Existing>,
-) -> bool {
+) -> Role {
     let Inspected { container, command, .. } = inspected;
+    if lifetimes.jobs.contains(&container.service) {
+        return Role::Awaited;
+    }
     if url.is_some_and(|url| url.nodes.iter().any(|node| container.is_called(node))) {
-        return true;
+        return Role::Named;
     }
     let service = container.service.to_lowercase();
     // Cassandra calls some of its nodes seeds, as in `cassandra-seed`.
@@ -91,7 +79,7 @@ pub(super) fn is_server(
             .split(['-', '_', '.'])
             .any(|part| JOB_NAMES.iter().any(|job| part.starts_with(job)))
     {
-        return false;
+        return Role::Job;
     }
     let serves_clients = System::all()
         .filter_map(|system| system.test_data.map(TestData::port))
@@ -99,17 +87,22 @@ pub(super) fn is_server(
     if serves_clients
         || server_of_image(&inspected.image).is_some() && has_default_command(engine, inspected)
     {
-        return true;
+        return Role::Stated;
     }
+    let has_own_volume = inspected.data_volumes.iter().any(|volume| {
+        let users = all
+            .iter()
+            .filter(|other| other.resources.iter().any(|resource| resource.name == *volume));
+        users.count() == 1
+    });
+    let is_program = |(program, arguments): (&String, _)| is_launcher(word(program), arguments);
     match of_command(command, &|path| script(engine, inspected, path)) {
-        Starts::Never => false,
-        Starts::Maybe => inspected.data_volumes.iter().any(|volume| {
-            let users = all
-                .iter()
-                .filter(|other| other.resources.iter().any(|resource| resource.name == *volume));
-            users.count() == 1
-        }),
-        Starts::Always => true,
+        Starts::Never => Role::Other,
+        Starts::InBackground if lifetimes.lasting.contains(&container.service) => Role::Scripted,
+        Starts::Maybe if has_own_volume => Role::Scripted,
+        Starts::InBackground | Starts::Maybe => Role::Doubtful,
+        Starts::Always if command.split_first().is_some_and(is_program) => Role::Stated,
+        Starts::Always => Role::Scripted,
     }
 }
 
@@ -156,10 +149,8 @@ fn of_script(script: &str, arguments: &[String], read: Read<'_>) -> Starts {
     // In `wait-for.sh etcd 2379 etcdctl …`, the first argument is a host.
     let arguments =
         if commands.iter().any(|command| calls(command, "shift")) { &[] } else { arguments };
-    // A job may start a server in the background, load data, and exit.
     let waits =
-        commands.last().is_some_and(|last| ["wait", "fg", "tail"].contains(&&*last.words[0]))
-            && !commands.iter().any(|command| calls(command, "kill"));
+        commands.last().is_some_and(|last| ["wait", "fg", "tail"].contains(&&*last.words[0]));
     let mut any = Starts::Never;
     let mut last = Starts::Never;
     let mut leaves_early = false;
@@ -171,18 +162,19 @@ fn of_script(script: &str, arguments: &[String], read: Read<'_>) -> Starts {
         }
         let detaches = command.is_in_background
             || words.windows(2).any(|pair| pair[1] == "--fork" || pair == ["--daemonize", "yes"]);
-        last = if detaches && !waits { Starts::Never } else { of_command(&words, read) };
+        last = match (detaches, waits) {
+            (false, _) => of_command(&words, read),
+            (true, true) => of_command(&words, read).min(Starts::InBackground),
+            (true, false) => Starts::Never,
+        };
         any = any.max(last);
         let fails = words.last().is_some_and(|code| code.parse::<u8>().is_ok_and(|code| code > 0));
         let calls_itself = words.iter().any(|word| word == "$0" || word.contains("BASH_SOURCE"));
         leaves_early |= calls(command, "exit") && !fails
             || calls(command, "exec") && last != Starts::Always && !calls_itself;
     }
-    let is_straight =
-        !commands.iter().any(|command| calls(command, "fi") || calls(command, "esac"));
-    let ends_in_server = last == Starts::Always
-        && !commands.last().is_some_and(|command| command.is_fallback)
-        || waits && is_straight;
+    let ends_in_server =
+        last == Starts::Always && !commands.last().is_some_and(|command| command.is_fallback);
     if ends_in_server && !leaves_early { any } else { any.min(Starts::Maybe) }
 }
 
@@ -243,23 +235,6 @@ fn has_default_command(engine: Engine, inspected: &Inspected) -> bool {
     })
 }
 
-/// Whether a path that is mounted into a server may have data. What cannot be read from here may.
-pub(super) fn may_have_data(path: &Path) -> bool {
-    let is_configuration = |file: &walkdir::DirEntry| {
-        let name = file.file_name().to_string_lossy();
-        file.file_type().is_dir()
-            || CONFIGURATION.contains(&name.rsplit('.').next().unwrap_or_default())
-    };
-    // The engine creates a missing folder.
-    if path.try_exists().is_ok_and(|exists| !exists) {
-        return false;
-    }
-    !path.is_file()
-        && !walkdir::WalkDir::new(path)
-            .into_iter()
-            .all(|file| file.as_ref().is_ok_and(is_configuration))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -281,6 +256,8 @@ mod tests {
             "echo mongod",
             "echo \"Waiting; postgres is not up\"",
             "redis-server & redis-cli flushall",
+            "redis-server & redis-cli shutdown; wait",
+            "mongod --fork; mongosh fill.js; tail -f log",
             "etcd --version",
             "cqlsh cassandra",
         ];

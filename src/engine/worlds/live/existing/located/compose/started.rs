@@ -6,10 +6,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::super::Search;
+use super::choice::{Candidate, Role, choose};
+use super::data::{may_have_data, written_by};
 use super::engine::{Engine, Inspected, Resource, run};
 use super::host::Host;
 use super::project::{Containers, Project};
-use super::servers::{is_server, may_have_data};
+use super::servers::role;
+use super::stated::Lifetimes;
 use crate::support::escape::shell_word;
 use crate::support::sort::StableSort as _;
 use crate::support::text::warn_once;
@@ -61,15 +64,20 @@ impl Started {
         if containers.own.is_empty() {
             Self::create(project, search)
         } else {
-            Self::restart(project, &containers.own, search)
+            Self::restart(project, containers, search)
         }
     }
 
     /// Containers that exist may have the user's data, so they are not removed.
-    fn restart(project: &Project, own: &[Inspected], search: Search<'_>) -> Result<Self, String> {
+    fn restart(
+        project: &Project,
+        containers: &Containers,
+        search: Search<'_>,
+    ) -> Result<Self, String> {
+        let own = &containers.own;
         let started = Self::undone_by(for_all(project, "stop", own).into_iter())?;
         if search.is_inspection {
-            return started.with_servers(project.engine, own, search);
+            return started.with_servers(project, containers, search);
         }
         let services: BTreeSet<&str> = own.iter().map(|one| &*one.container.service).collect();
         let names = Vec::from_iter(services.clone()).join(", ");
@@ -86,18 +94,15 @@ impl Started {
     /// Starts only the database. A job or an application could change its data.
     fn with_servers(
         mut self,
-        engine: Engine,
-        own: &[Inspected],
+        project: &Project,
+        containers: &Containers,
         search: Search<'_>,
     ) -> Result<Self, String> {
-        const WAY_OUT: &str = "expected a database that is up, or --connect with its services, as in SYSTEM://SERVICE,SERVICE. `explain --from` reads the file, and starts nothing";
-        let (mut servers, others): (Vec<_>, Vec<_>) =
-            own.iter().partition(|one| is_server(engine, one, own, search.url));
-        if servers.is_empty() {
-            return Err(format!(
-                "no service was recognised as a database, and starting them all could repeat a job on your data; {WAY_OUT}"
-            ));
-        }
+        let (engine, own) = (project.engine, &containers.own);
+        let mut servers = servers_of(project, containers, search)?;
+        let is_left =
+            |one: &&Inspected| servers.iter().all(|server| server.container.id != one.container.id);
+        let others: Vec<&Inspected> = own.iter().filter(is_left).collect();
         if let Some(job) = others.iter().find(|other| {
             servers.iter().any(|server| server.required.contains(&other.container.id))
         }) {
@@ -162,7 +167,8 @@ impl Started {
         // Until the ids are known, what is new with the label of the project counts as its own.
         let mut started = Self::undone_by(removal_by_label(project)?.into_iter())?;
         project.compose_until(&["up", "--no-start", "--no-recreate"], search.cancel)?;
-        let own = project.containers()?.own;
+        let created = project.containers()?;
+        let own = &created.own;
         let used: BTreeSet<_> = own.iter().flat_map(|one| one.resources.clone()).collect();
         let after = engine.resources(&[])?;
         let caused = after.difference(&before).filter(|resource| used.contains(resource));
@@ -171,12 +177,12 @@ impl Started {
         };
         let ids: Vec<&str> = own.iter().map(|one| &*one.container.id).collect();
         let containers =
-            [for_all(project, "stop", &own), Some(container_removal(engine.name, &ids))];
+            [for_all(project, "stop", own), Some(container_removal(engine.name, &ids))];
         started.set_undo(containers.into_iter().flatten().chain(caused.map(removal)))?;
         // An empty database may need the jobs, for example to form its replica set.
-        if has_data(engine, &own, &before, search) {
+        if has_data(engine, own, &before, search) {
             if search.is_inspection {
-                return started.with_servers(engine, &own, search);
+                return started.with_servers(project, &created, search);
             }
             warn_once("the project has data, and any of its jobs will run again");
         }
@@ -203,6 +209,55 @@ impl Started {
     }
 }
 
+/// The containers of the database, which can be started without repeating a job.
+fn servers_of<'c>(
+    project: &Project,
+    Containers { own, others }: &'c Containers,
+    search: Search<'_>,
+) -> Result<Vec<&'c Inspected>, String> {
+    const WAY_OUT: &str = "`explain --from` reads the file, and starts nothing";
+    let (engine, lifetimes) = (project.engine, project.lifetimes()?);
+    let is_local = Host::of(engine, own) == Ok(Host::Local);
+    let mut candidates = Vec::new();
+    for one in own {
+        let (name, role) = (&*one.container.name, role(engine, one, own, &lifetimes, search.url));
+        let mut named = search.url.into_iter().flat_map(|url| &url.nodes);
+        if role == Role::Awaited && named.any(|node| one.container.is_called(node)) {
+            return Err(format!(
+                "{name} is a job, since another service awaits its completion; expected only servers in --connect"
+            ));
+        }
+        candidates.push(Candidate { name, role, data: written_by(one, is_local) });
+    }
+    let chosen = choose(&candidates).map_err(|conflict| {
+        format!(
+            "{conflict}, so starting the wrong one, or both, could change your data; expected a database that is up, or \
+             --connect with only the server, as in SYSTEM://SERVICE. {WAY_OUT}"
+        )
+    })?;
+    if chosen.is_empty() {
+        return Err(format!(
+            "no service was recognised as a database, and starting them all could repeat a job on your data; expected a \
+             database that is up, or --connect with its services, as in SYSTEM://SERVICE,SERVICE. {WAY_OUT}"
+        ));
+    }
+    for running in others.iter().filter(|other| other.container.is_running) {
+        for data in written_by(running, is_local) {
+            if let Some(place) =
+                chosen.iter().find(|place| candidates[**place].data.contains(&data))
+            {
+                return Err(format!(
+                    "{} runs, and writes to {}, as {} would; expected a database that is up. {WAY_OUT}",
+                    running.container.name,
+                    data.display(),
+                    candidates[*place].name
+                ));
+            }
+        }
+    }
+    Ok(chosen.into_iter().map(|place| &own[place]).collect())
+}
+
 /// Whether new containers have storage that is older than they are.
 fn has_data(
     engine: Engine,
@@ -215,19 +270,21 @@ fn has_data(
     if volumes.any(|volume| before.contains(volume) || !engine.is_plain_volume(&volume.name)) {
         return true;
     }
-    if own.iter().all(|one| one.bind_mounts.is_empty()) {
+    if own.iter().all(|one| one.bind_mounts().next().is_none()) {
         return false;
     }
-    // An application often mounts its source code, which is no data.
-    let mut servers: Vec<&Inspected> =
-        own.iter().filter(|one| is_server(engine, one, own, search.url)).collect();
+    // An application often mounts its source code, which is no data. Whatever may start a server counts, even a job.
+    let may_serve = |one: &&Inspected| {
+        role(engine, one, own, &Lifetimes::default(), search.url) >= Role::Doubtful
+    };
+    let mut servers: Vec<&Inspected> = own.iter().filter(may_serve).collect();
     if servers.is_empty() {
         servers = own.iter().collect();
     }
     let is_elsewhere = Host::of(engine, own) != Ok(Host::Local);
     servers
         .iter()
-        .flat_map(|server| &server.bind_mounts)
+        .flat_map(|server| server.bind_mounts())
         .any(|path| is_elsewhere || may_have_data(path))
 }
 
