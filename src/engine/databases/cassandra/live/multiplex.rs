@@ -18,6 +18,9 @@ use crate::cluster::endpoint::Stream;
 
 /// The default of the Java driver's `max-requests-per-connection`.
 const STREAMS_MAX: usize = 1024;
+/// Some versions of Cassandra refuse an overdue request on stream 0, whatever its own id (CASSANDRA-21508). A client on that
+/// stream would take the error for its answer, and then get each later answer one request too late.
+const FIRST_STREAM: usize = 1;
 
 /// The connection that new clients of a node join. Its lock is held while the connection opens.
 type Newest = Arc<tokio::sync::Mutex<std::sync::Weak<Connection>>>;
@@ -37,7 +40,7 @@ struct Queues {
 #[derive(Debug, Default)]
 struct State {
     output: BytesMut,
-    /// Where responses go, by stream id.
+    /// Where responses go, by stream id, from [`FIRST_STREAM`] on.
     clients: Vec<mpsc::UnboundedSender<Frame>>,
     /// Whether new clients need another connection.
     is_retired: bool,
@@ -78,7 +81,12 @@ impl Queues {
         let mut input = BytesMut::new();
         loop {
             let frame = read_response(&mut stream, &mut input).await?;
-            if let Some(client) = self.lock().clients.get(usize::from(frame.stream_id)) {
+            // An error on stream 0 does not say whose it is. That client times out, with an unknown outcome. Closing the
+            // connection would also lose the answers of all others.
+            let Some(place) = usize::from(frame.stream_id).checked_sub(FIRST_STREAM) else {
+                continue;
+            };
+            if let Some(client) = self.lock().clients.get(place) {
                 // A client that has timed out no longer listens.
                 let _ = client.send(frame);
             }
@@ -104,10 +112,10 @@ impl Connection {
     fn admit(self: Arc<Self>) -> Option<SharedConnection> {
         let (sender, responses) = mpsc::unbounded_channel();
         let mut state = self.queues.lock();
-        let stream_id = state.clients.len();
-        if state.is_retired || stream_id == STREAMS_MAX {
+        if state.is_retired || state.clients.len() == STREAMS_MAX {
             return None;
         }
+        let stream_id = FIRST_STREAM + state.clients.len();
         state.clients.push(sender);
         drop(state);
         Some(SharedConnection { connection: self, stream_id: stream_id as StreamId, responses })
@@ -205,6 +213,35 @@ mod tests {
                 ends[0].write_all(&frame).await.unwrap();
             }
             assert_eq!(tasks.join_all().await.len(), clients);
+        }
+    }
+
+    #[tokio::test]
+    async fn an_error_on_stream_0_answers_no_request() {
+        const OVERLOADED: &[u8] = b"\x84\0\0\0\0\0\0\0\x06\0\0\x10\x01\0\0";
+        for clients in 1..6 {
+            let (shares, mut ends) = join(clients).await;
+            let mut end = ends.remove(0);
+            // This node sends the error before each response.
+            let node = tokio::spawn(async move {
+                let mut frame = [0; FRAME];
+                while end.read_exact(&mut frame).await.is_ok() {
+                    assert_ne!(frame[2..4], [0, 0], "a request on stream 0");
+                    frame[0] |= 0x80;
+                    end.write_all(&[OVERLOADED, &frame].concat()).await.unwrap();
+                }
+            });
+            let mut tasks = JoinSet::new();
+            for (client, mut share) in (0_u8..).zip(shares) {
+                tasks.spawn(async move {
+                    for request in 0..5 {
+                        let body = [client, request];
+                        assert_eq!(share.ask(7, &body).await.unwrap().body[..], body);
+                    }
+                });
+            }
+            tasks.join_all().await;
+            node.await.unwrap();
         }
     }
 

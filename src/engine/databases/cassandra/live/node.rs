@@ -19,7 +19,13 @@ pub(super) const JAVA: Changes = Changes {
 
 /// Without the dynamic snitch, a node that has the data always answers reads at ONE itself.
 pub(super) const YAML: Changes = Changes {
-    always: &["num_tokens: 1", "endpoint_snitch: GossipingPropertyFileSnitch"],
+    always: &[
+        "num_tokens: 1",
+        "endpoint_snitch: GossipingPropertyFileSnitch",
+        // These two are the defaults of the code, but the file that the vendor ships has `false` and `dc`.
+        "inter_dc_tcp_nodelay: true",
+        "internode_compression: none",
+    ],
     for_failovers: &[
         "phi_convict_threshold: 5",
         "read_request_timeout: 1s",
