@@ -2,6 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use quorate_engine::model::protocol::within_a_month;
+use quorate_engine::support::time::{Nanos, parse_duration};
+
 /// Suffixes and their factors.
 const FACTORS: [(char, i128); 3] = [('k', 1_000), ('m', 1_000_000), ('g', 1_000_000_000)];
 
@@ -21,6 +24,14 @@ pub(super) fn number_in<T: TryFrom<i128> + Into<i128> + Copy + Send + Sync + 'st
         let within = Some(number).filter(|number| (from..=to).contains(number));
         let within = within.and_then(|number| T::try_from(number).ok());
         within.ok_or_else(|| format!("expected {from} to {to}"))
+    }
+}
+
+/// Parses a duration of at most 30 days.
+pub(super) fn bounded_duration(text: &str) -> Result<Nanos, String> {
+    match parse_duration(text)? {
+        0 => Ok(0),
+        time => within_a_month(time),
     }
 }
 

@@ -8,7 +8,7 @@ use clap::{Arg, ArgMatches, Args};
 use quorate_engine::runs::probe::{Plan, Probed, SEED};
 use quorate_engine::runs::store::{RunDir, RunInfo};
 use quorate_engine::support::extra;
-use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::time::Nanos;
 use quorate_engine::workloads::Overrides;
 use quorate_engine::worlds::live::{RunPaths, enter_own_mounts};
 use quorate_engine::worlds::{Target, WorldKind};
@@ -45,6 +45,8 @@ const UNUSED: [&str; 8] = [
 /// The options that take a list of values, each of which gets a probe.
 const LISTS: [&str; 11] =
     ["n", "nodes", "r", "w", "rf", "read", "write", "pr", "pw", "min-insync", "set"];
+/// Even in the simulator, more would take minutes and write a folder each.
+const SETTINGS_MAX: usize = 10_000;
 
 fn adapt(option: Arg) -> Arg {
     match option.get_long().unwrap_or_default() {
@@ -69,7 +71,7 @@ pub(super) struct ProbeArgs {
     #[arg(long)]
     allow_outage: bool,
     /// How long a client waits for an answer. It must exceed the store's own timeouts (default: 12s on real nodes).
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", value_parser = super::number::bounded_duration)]
     timeout: Option<Nanos>,
     /// Directory in which a directory for the history and the logs is created.
     #[arg(long, value_name = "DIR", default_value = "probes")]
@@ -104,14 +106,19 @@ fn refuse_unused(matches: &ArgMatches) -> Result<()> {
     Ok(())
 }
 
-/// The options for each combination of the listed settings.
-fn each_setting(args: &ProbeArgs) -> Result<Vec<ProbeArgs>> {
-    let Some(line) = Retyped::own() else { return Ok(vec![args.clone()]) };
+/// The options for each combination of the listed settings, with their command line.
+fn each_setting(args: &ProbeArgs) -> Result<Vec<(ProbeArgs, Option<Retyped>)>> {
+    let Some(line) = Retyped::own() else { return Ok(vec![(args.clone(), None)]) };
     let parse = |line: Retyped| match line.parsed() {
-        Some(Command::Probe(args)) => Ok(args),
+        Some(Command::Probe(args)) => Ok((args, Some(line))),
         _ => bail!("`{line}` is not valid; expected lists such as --read ONE,QUORUM"),
     };
-    line.combinations(|option| LISTS.contains(&option)).into_iter().map(parse).collect()
+    let Some(lines) = line.combinations(|option| LISTS.contains(&option), SETTINGS_MAX) else {
+        bail!(
+            "the lists have too many combinations, and each gets a probe; expected at most {SETTINGS_MAX}"
+        );
+    };
+    lines.into_iter().map(parse).collect()
 }
 
 pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
@@ -121,7 +128,7 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
     }
     let mut plans = Vec::new();
     let mut required = None;
-    for ProbeArgs { workload: path, target, .. } in each_setting(args)? {
+    for (ProbeArgs { workload: path, target, .. }, line) in each_setting(args)? {
         let resolved = target.for_probe(path.as_deref(), args.allow_outage)?.resolve(
             path.as_deref(),
             Overrides::default(),
@@ -136,9 +143,12 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         if target.dry_run || workload.target.is_existing() && !args.allow_outage {
             return only_plan(args, &plan);
         }
-        if let Some(exit) =
-            target.test(&resolved).report_obstacle("probe", &args.ci, args.output)?
-        {
+        if let Some(exit) = target.test(&resolved).report_obstacle_of(
+            line.as_ref(),
+            "probe",
+            &args.ci,
+            args.output,
+        )? {
             return Ok(exit);
         }
         required = resolved.required.as_ref().map(quorate_output::report::Required::of);

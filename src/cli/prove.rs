@@ -13,7 +13,7 @@ use quorate_engine::guarantee::RequiredModel;
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::uses::Method;
 use quorate_engine::runs::judge::Headline;
-use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::time::Nanos;
 use quorate_engine::support::wording::plural;
 use quorate_engine::workloads::{Expectation, File, Overrides, RunSpec};
 use quorate_output::report::{configuration, counted, entry, wrap};
@@ -104,7 +104,7 @@ pub(super) struct ProveArgs {
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
     /// Time limit, such as 5m.
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", value_parser = super::number::bounded_duration)]
     time_limit: Option<Nanos>,
     /// File for the counterexample, with its picture next to it as .svg (default: named after the workload).
     #[arg(long, value_name = "FILE", value_parser = Kind::Workload.option())]

@@ -16,7 +16,7 @@ use quorate_engine::compat::release::Release;
 use quorate_engine::guarantee::{Question, RequiredModel};
 use quorate_engine::model::promise::Condition;
 use quorate_engine::model::topology::Domain;
-use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::time::Nanos;
 use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
 
 use super::Exit;
@@ -71,7 +71,7 @@ pub(super) struct RecommendArgs {
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
     /// Time limit, such as 5m.
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", value_parser = super::number::bounded_duration)]
     pub(super) time_limit: Option<Nanos>,
     /// Also write an HTML page with the Pareto front and all measurements.
     #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]

@@ -200,6 +200,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if args.keep.until_violation {
         workload.need_registers("--until-violation")?;
     }
+    quorate_engine::runs::run::ensure_runbook_ends(&workload).map_err(anyhow::Error::msg)?;
     if args.target.dry_run {
         return plan(&workload);
     }

@@ -353,6 +353,8 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
             return Ok(exit);
         }
         required = resolved.required.as_ref().map(quorate_output::report::Required::of);
+        quorate_engine::runs::run::ensure_runbook_ends(&resolved.workload)
+            .map_err(anyhow::Error::msg)?;
         workloads.push(args.varied(path, resolved));
     }
     let (workloads, origins): (_, Vec<_>) = workloads.into_iter().unzip();

@@ -3,6 +3,8 @@
 use super::{Called, Shell};
 
 const FREQUENT: &str = "[[nemesis]]\nfault = \"pause\"\ninterval = \"1us\"\nduration = \"{}us\"";
+/// Five lists of seven values.
+const MANY_SETTINGS: &str = "probe riak --rf 7 --nodes 7,8,9,10,11,12,13 --read 1,2,3,4,5,6,7 --write 1,2,3,4,5,6,7 --pr 1,2,3,4,5,6,7 --pw 1,2,3,4,5,6,7";
 
 /// The file that a call reads, which is its second word.
 #[derive(Clone, Copy)]
@@ -76,6 +78,27 @@ fn many_faults(count: usize) -> Vec<u8> {
     "[[nemesis]]\nfault = \"pause\"\n".repeat(count).into()
 }
 
+fn runbook(steps: &str) -> Vec<u8> {
+    format!("runbook = \'\'\'\n{steps}\'\'\'\n[like]\ndatabase = 'cassandra'\nrf = 3\n").into()
+}
+
+fn many_steps(count: usize) -> Vec<u8> {
+    runbook(&"wait 1s\n".repeat(count))
+}
+
+fn waiting_days(days: usize) -> Vec<u8> {
+    runbook(&format!("{}wait {}d\n", "wait 30d\n".repeat(days / 30), days % 30))
+}
+
+fn serving_hours(hours: usize) -> Vec<u8> {
+    runbook(&"serve 1h\n".repeat(hours))
+}
+
+fn real_waiting_days(days: usize) -> Vec<u8> {
+    format!("runbook = \'\'\'\n{}\'\'\'\n[system]\nname = 'cassandra'\n", "wait 1d\n".repeat(days))
+        .into()
+}
+
 fn long_comment(bytes: usize) -> Vec<u8> {
     vec![b'#'; bytes]
 }
@@ -130,8 +153,10 @@ fn limits() -> Vec<(&'static str, &'static str, Probe, &'static str)> {
             "Set `values = \"unique\"`, so that every write has a new value."),
         ("Weight in `clients.mix`", "1,000", field("[clients]\nmix = { read = {}, write = 1 }", 1000),
             "Divide all weights by the same number."),
-        ("Durations: `--time-limit`, timeouts, recovery, faults", "30 days", option("run --ops 10 --time-limit {}days", 30),
+        ("Durations in a workload: its time limit, timeouts, recovery, faults, steps", "30 days", option("run --ops 10 --time-limit {}days", 30),
             "Make several runs."),
+        ("`prove --time-limit`", "30 days", option("prove --states 10 --time-limit {}days", 30), "Omit the option."),
+        ("`recommend --time-limit`", "30 days", option("recommend etcd --rf 1 --rounds 1 --time-limit {}days", 30), "Omit the option."),
         ("Pause before the final reads: `clients.settle`", "60 days", field("[clients]\nsettle = \"{}days\"", 60), ""),
         ("Bytes per second: `network.bandwidth`", "1,000,000,000,000", field("[network]\nbandwidth = {}", 1_000_000_000_000),
             "Omit the setting."),
@@ -153,6 +178,21 @@ fn limits() -> Vec<(&'static str, &'static str, Probe, &'static str)> {
         ("`compare --rate`, also the end of a sweep", "10,000,000", option("compare --n 3 --ops 10 --rounds 1 --rate {}", 10_000_000), ""),
         ("`compare --value-size`, in bytes", "262,144", option("compare --n 3 --value-size {}", 262_144).only_beyond(), ""),
         ("`compare --threads`", "1,024", option("compare --n 3 --threads {}", 1024).only_beyond(), ""),
+        ("Nodes of a probe", "64", option("probe --n {}", 64).only_beyond(),
+            "Probe a single replica set. The work grows with the cube of the nodes."),
+        ("Combinations of the lists of a probe", "10,000", option(MANY_SETTINGS, 10_000).only_beyond(),
+            "Split the lists across several commands."),
+        ("Timeout of a probe", "at least 1us", Probe { beyond: 999, ..option("probe --n 3 --timeout {}ns", 1000) }, ""),
+        ("Timeout of a probe on real nodes", "1 hour", option("probe --system etcd --dry-run --timeout {}min", 60),
+            "Shorten the timeouts of the store."),
+        ("`probe --timeout` in the simulator, which waits an hour at most", "30 days", option("probe --n 3 --timeout {}days", 30), ""),
+        ("Steps of a runbook", "100,000", file("explain w.toml", 100_000, many_steps).only_beyond(),
+            "Split the runbook after a repair."),
+        ("Time of all steps of a runbook", "100 years", file("explain w.toml", 36_500, waiting_days), ""),
+        ("Time of all steps of a runbook on real nodes", "30 days", file("run w.toml --dry-run", 30, real_waiting_days).only_beyond(),
+            "Use simulated nodes, or `explain`."),
+        ("Time of all `serve` steps of a run, if they need more than its `--ops`", "1 day", file("run w.toml --ops 10", 24, serving_hours),
+            "Use `wait` for most of the time, a lower `--rate`, or `explain`."),
         ("Operations of all clients in `prove`", "32", option("prove --states 10 --writers 1 --readers 0 --ops-per-client {}", 32),
             "Use `quorate torture`, which tests random runs instead of all interleavings."),
         ("A workload, deployment, table or other text file", "64 MiB", file("run w.toml", 64 << 20, long_comment).only_beyond(), ""),

@@ -106,6 +106,21 @@ fn no_model_of_a_database_is_accused() {
     }
 }
 
+/// A timeout below the latency lets nothing succeed, and one of weeks would let tombstones expire.
+#[test]
+fn a_probe_ends_without_an_accusation_whatever_its_timeout_is() {
+    let shell = Shell::new();
+    for cluster in ["-n 3", "cassandra", "etcd", "riak", "zookeeper"] {
+        for timeout in ["1us", "100us"] {
+            let called =
+                shell.quorate(&format!("probe {cluster} --timeout {timeout} --json")).ends(2);
+            assert!(called.out.contains("raise the timeout"), "{cluster}: {called:#?}");
+        }
+        let longest = shell.quorate(&format!("probe {cluster} --timeout 30d --json")).ends(0);
+        assert!(longest.out.contains("has waited for 1h"), "{cluster}: {longest:#?}");
+    }
+}
+
 #[test]
 fn requirements_count_and_options_without_a_use_are_refused() {
     let shell = Shell::new();

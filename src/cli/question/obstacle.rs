@@ -11,6 +11,7 @@ use super::deployment_of;
 use crate::cli::Exit;
 use crate::cli::next::{Next, ended};
 use crate::cli::output::{CiArgs, OutputArgs};
+use crate::cli::vocabulary::Retyped;
 
 pub(in crate::cli) struct Test<'a> {
     pub(in crate::cli) workload: &'a RunSpec,
@@ -42,6 +43,17 @@ impl Test<'_> {
         ci: &CiArgs,
         output: OutputArgs,
     ) -> Result<Option<Exit>> {
+        self.report_obstacle_of(None, command, ci, output)
+    }
+
+    /// The same if the command line has lists. `setting` is that line with only the values of this test.
+    pub(in crate::cli) fn report_obstacle_of(
+        &self,
+        setting: Option<&Retyped>,
+        command: &str,
+        ci: &CiArgs,
+        output: OutputArgs,
+    ) -> Result<Option<Exit>> {
         let Some(Obstacle { headline, unmet, marks }) = self.obstacle()? else { return Ok(None) };
         let name = &self.workload.name;
         let mut text = wrap(&headline.to_string(), 0, 2) + "\n" + &wrap(name, 0, 2);
@@ -56,7 +68,7 @@ impl Test<'_> {
             || json!({ "headline": headline, "workload": name, "unmet": unmet }),
             || {
                 ended(text.clone(), &headline, |line| {
-                    let line = line.without(&[
+                    let line = setting.unwrap_or(&line).without(&[
                         "seed",
                         "time-limit",
                         "latencies",

@@ -148,7 +148,12 @@ impl Retyped {
     }
 
     /// A command line for each combination of the values of its settings, which may be lists. `is_list` says which options set one.
-    pub(in crate::cli) fn combinations(&self, is_list: impl Fn(&str) -> bool) -> Vec<Self> {
+    /// `None` if there are more than `most`.
+    pub(in crate::cli) fn combinations(
+        &self,
+        is_list: impl Fn(&str) -> bool,
+        most: usize,
+    ) -> Option<Vec<Self>> {
         let mut all = vec![Vec::new()];
         for word in &self.0.words {
             let meaning = self.meaning(word);
@@ -173,6 +178,9 @@ impl Retyped {
                 _ => None,
             };
             let choices = choices.unwrap_or_else(|| vec![vec![word.clone()]]);
+            if all.len() * choices.len() > most {
+                return None;
+            }
             all = all
                 .iter()
                 .flat_map(|words| choices.iter().map(|choice| [&words[..], choice].concat()))
@@ -183,7 +191,7 @@ impl Retyped {
             line.words = words;
             Self(line)
         };
-        all.into_iter().map(line).collect()
+        Some(all.into_iter().map(line).collect())
     }
 
     /// Whether it can be tried. A pipe among its arguments has been read already.

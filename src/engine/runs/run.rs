@@ -12,7 +12,7 @@ mod runner;
 mod script;
 
 pub use assignment::NodeAssignment;
-pub use bounds::{Bounds, Cut, Extent, GRACE};
+pub use bounds::{Bounds, Cut, Extent, GRACE, ensure_runbook_ends};
 pub use faults::FaultWindow;
 pub(crate) use faults::{COUNTED_KINDS, Faults};
 pub use runner::LostWrites;

@@ -117,7 +117,7 @@ impl<'p> Driver<'p> {
         }
         self.settle()?;
         let (begun, before) = (self.now(), self.writers.len().max(1));
-        let limit = self.plan.workload.clients.restart_timeout.max(self.plan.retry_time);
+        let limit = self.plan.recovery_time();
         let mut writers = BTreeSet::new();
         while writers.len() < before {
             if self.now() - begun > limit {
@@ -125,8 +125,8 @@ impl<'p> Driver<'p> {
                     nodes.iter().copied().filter(|node| !writers.contains(node)).collect();
                 let (silent, limit) = (self.names(&silent).join(", "), show_duration(limit));
                 return Err(Stop::Failed(format!(
-                    "no write succeeded through {silent} for {limit}, although no fault was active; \
-                     if the store recovers slowly, raise `restart_timeout` in [clients]"
+                    "no write succeeded through {silent} for {limit}, although no fault was active; {}",
+                    self.advice_on_recovery()
                 )));
             }
             let keys = self.fresh_keys();
@@ -141,6 +141,20 @@ impl<'p> Driver<'p> {
             .sort_unstable_by_key(|node| (Some(*node) != leader, !writers.contains(node), *node));
         self.writers = writers.into_iter().collect();
         Ok(())
+    }
+
+    fn advice_on_recovery(&self) -> String {
+        let workload = &self.plan.workload;
+        let timeout = workload.sim.timeout;
+        let has_only_timed_out = self.writers.is_empty() && self.longest_failure >= timeout;
+        if has_only_timed_out || self.plan.recovery_time() < workload.clients.restart_timeout {
+            format!(
+                "if the store needs more than {} to answer, raise the timeout",
+                show_duration(timeout)
+            )
+        } else {
+            "if the store recovers slowly, raise `restart_timeout` in [clients]".to_owned()
+        }
     }
 
     /// As many unused keys as half of the clients can work on at once.

@@ -13,7 +13,7 @@ use crate::model::nemesis::{Directions, FaultKind, FaultSchedule, Targets};
 use crate::model::promise::Condition;
 use crate::model::protocol::Protocol;
 use crate::model::runbook::Runbook;
-use crate::support::time::{MILLISECOND, Nanos, show_duration};
+use crate::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use crate::workloads::{DurabilityPromise, Experiments, RunSpec};
 use crate::worlds::Target;
 use crate::worlds::live::{LONG_TIMEOUT, can_skew_clocks, missing_for_own_disks};
@@ -21,6 +21,13 @@ use crate::worlds::live::{LONG_TIMEOUT, can_skew_clocks, missing_for_own_disks};
 /// The number of keys in a round of operations. With more nodes than replicas, only some keys are on the nodes that run.
 const KEYS: u32 = 8;
 const KEYS_IF_SPREAD: u32 = 32;
+/// All pauses of a probe are multiples of its timeout. With a longer one, real nodes would take days, and simulated
+/// tombstones would expire in the middle of an experiment.
+const TIMEOUT_MAX: Nanos = 3600 * SECOND;
+/// The timers of a simulated protocol are fractions of the timeout. If they were rounded to zero, time would stand still.
+const TIMEOUT_MIN: Nanos = MILLISECOND / 1000;
+/// A simulated cluster gets at most so many timeouts to recover. Its timers are as short as the timeout, so this bounds the work.
+const RECOVERY_TIMEOUTS_MAX: u64 = 100;
 
 /// A probe that is about to begin.
 #[derive(Debug, Clone)]
@@ -55,7 +62,22 @@ impl Plan {
         }
         let allowed =
             (keeps_faults || workload.target.is_existing()).then_some(&workload.nemesis[..]);
-        let mut plan = Self::of(workload, timeout, allowed, false);
+        let least = if workload.is_real() { LONG_TIMEOUT } else { 0 };
+        let timeout = timeout.unwrap_or(workload.sim.timeout.max(least));
+        if timeout < TIMEOUT_MIN {
+            return Err(format!(
+                "with a timeout of {}, no operation could succeed; expected at least 1us, such as 12s",
+                show_duration(timeout)
+            ));
+        }
+        if timeout > TIMEOUT_MAX && workload.is_real() {
+            return Err(format!(
+                "with a timeout of {}, each step of a probe would last three times as long; expected a --timeout of at most 1 hour",
+                show_duration(timeout)
+            ));
+        }
+        // The result names the timeout that was used.
+        let mut plan = Self::of(workload, timeout.min(TIMEOUT_MAX), allowed, false);
         // The first requests would fail the whole probe for a broken delete. Its experiment tries it instead.
         if let Some(real) = plan.workload.target.real_mut() {
             real.spec_mut().clients.has_deletes = false;
@@ -68,12 +90,12 @@ impl Plan {
 
     /// The experiments that the faults and the operations of a run allow.
     pub(crate) fn in_run(workload: &RunSpec) -> Self {
-        Self::of(workload, Some(workload.sim.timeout), Some(&workload.nemesis), true)
+        Self::of(workload, workload.sim.timeout, Some(&workload.nemesis), true)
     }
 
     fn of(
         given: &RunSpec,
-        timeout: Option<Nanos>,
+        timeout: Nanos,
         allowed: Option<&[FaultSchedule]>,
         is_in_run: bool,
     ) -> Self {
@@ -84,8 +106,6 @@ impl Plan {
         let is_spread = choice.map_or(nodes > 3, |choice| choice.n() < nodes);
         workload.clients.count =
             2 * u32::from(nodes).max(if is_spread { KEYS_IF_SPREAD } else { KEYS });
-        let least = if workload.is_real() { LONG_TIMEOUT } else { 0 };
-        let timeout = timeout.unwrap_or(workload.sim.timeout.max(least));
         workload.sim.timeout = timeout;
         let (retry_time, settling, expiry) = if workload.is_real() {
             (2 * timeout, 200 * MILLISECOND, 1500 * MILLISECOND)
@@ -141,6 +161,17 @@ impl Plan {
         settings.fold(self.workload.name.clone(), |text, (name, value)| {
             format!("{text} {name}={value}")
         })
+    }
+
+    /// For how long writes are repeated after the end of all faults.
+    pub(super) fn recovery_time(&self) -> Nanos {
+        let time = self.workload.clients.restart_timeout.max(self.retry_time);
+        // A run has bounds of its own, on time and on memory.
+        if self.workload.is_real() || self.is_in_run {
+            time
+        } else {
+            time.min(RECOVERY_TIMEOUTS_MAX.saturating_mul(self.workload.sim.timeout))
+        }
     }
 
     /// This is only known once the cluster has started.

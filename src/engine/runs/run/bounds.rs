@@ -6,7 +6,8 @@ use crate::model::protocol::Object;
 use crate::runs::record::Recorder;
 use crate::support::memory::MIB;
 use crate::support::rng::Seed;
-use crate::support::time::{Nanos, SECOND};
+use crate::support::text::warn_once;
+use crate::support::time::{Nanos, SECOND, show_duration};
 use crate::workloads::RunSpec;
 use crate::worlds::sim::Detail;
 
@@ -98,6 +99,39 @@ impl Extent {
             clients * (bytes::CLIENT + u64::from(workload.config.n) * bytes::CLIENT_AND_NODE);
         faults.saturating_add(bytes::ALWAYS + self.ops * each + keys * bytes::KEY + clients)
     }
+}
+
+/// Refuses a runbook whose run would go on for long, and then could not pass. `explain` answers for it at once.
+pub fn ensure_runbook_ends(workload: &RunSpec) -> Result<(), String> {
+    const DAY: Nanos = 24 * 3600 * SECOND;
+    let steps = || workload.runbook().into_iter().flat_map(|runbook| &runbook.steps);
+    let total: Nanos = steps().map(|step| step.duration).sum();
+    if workload.is_real() && total > 30 * DAY {
+        return Err(format!(
+            "the runbook would keep real nodes for {}; expected at most 30 days, or simulated nodes",
+            show_duration(total)
+        ));
+    }
+    let Some(Pace::Fixed(interval) | Pace::Poisson(interval)) = workload.clients.pace else {
+        return Ok(());
+    };
+    let serving: Nanos = steps().filter(|step| step.serves).map(|step| step.duration).sum();
+    let (due, most) = (serving / interval.max(1), workload.clients.ops);
+    if due <= most {
+        return Ok(());
+    }
+    let problem = format!(
+        "the runbook serves clients for {}, which takes {due} operations at their rate, but the run ends after {most} (--ops)",
+        show_duration(serving)
+    );
+    if serving > DAY {
+        return Err(format!(
+            "{problem}; expected at most 1 day of `serve`, `wait` for the rest, or a lower --rate"
+        ));
+    }
+    // Clients that cannot keep up with their rate may still get to the end.
+    warn_once(&problem);
+    Ok(())
 }
 
 /// Why a run was cut short.

@@ -7,8 +7,13 @@ use super::words::{self, is_name};
 use super::{Function, Runbook, State, Step, Work};
 use crate::model::nemesis::{Change, Comeback, Fault, FaultKind, Maintenance, StoreEvent};
 use crate::model::protocol::{ClientGroup, Key, NodeId, NodeSet, Ring, within_a_month};
-use crate::support::time::{Nanos, parse_duration};
+use crate::support::time::{Nanos, SECOND, parse_duration};
 use crate::support::wording::list;
+
+/// The search for a remedy reads and analyses all steps about a hundred times.
+const STEPS_MAX: usize = 100_000;
+/// The clock of a run has room for 584 years.
+const YEARS_MAX: u64 = 100;
 
 const KEYS: &str = " [KEY or FIRST-LAST] [through NODE] [as CLIENTS]";
 
@@ -109,6 +114,9 @@ fn absences(text: &str, names: Names<'_>) -> Vec<String> {
 impl Runbook {
     /// An error has its line, from 0.
     pub(crate) fn parse(text: &str, names: Names<'_>, ring: Ring) -> Result<Self, (usize, String)> {
+        if let Some((line, _)) = lines_of(text).nth(STEPS_MAX) {
+            return Err((line, format!("too many steps; expected at most {STEPS_MAX}")));
+        }
         let mut parser = Parser {
             names,
             groups: vec![clients::FIRST_GROUP.to_owned()],
@@ -136,8 +144,16 @@ impl Runbook {
             })?);
         }
         let mut setup = steps.len();
+        let mut time = 0;
         for (line, text) in lines {
             let step = parser.step(line, text, false)?;
+            time += step.duration;
+            if time > YEARS_MAX * 365 * 24 * 3600 * SECOND {
+                return Err((
+                    line,
+                    format!("the steps last too long; expected at most {YEARS_MAX} years together"),
+                ));
+            }
             // Where the clients begin is also a part of the cluster.
             let is_home = matches!(step.state.groups(), [group] if *group == ClientGroup { centre: group.centre, ..ClientGroup::default() } && group.centre.is_some());
             let is_first =
