@@ -150,6 +150,8 @@ fn edn_text(out: &mut impl Write, text: &str) -> io::Result<()> {
             '\n' => out.write_all(b"\\n")?,
             '\r' => out.write_all(b"\\r")?,
             '\t' => out.write_all(b"\\t")?,
+            // A terminal would obey these.
+            c if c.is_control() => write!(out, "\\u{:04x}", u32::from(c))?,
             c => write!(out, "{c}")?,
         }
     }

@@ -131,6 +131,14 @@ impl MeasureArgs {
                  start with =, +, - or @"
             );
         }
+        if let Some(zone) =
+            zones.iter().find(|zone| self.save.is_some() && zone.contains(escape::is_hidden))
+        {
+            bail!(
+                "--save: the zone `{}` has a hidden character; expected a name without one",
+                escape::line(zone)
+            );
+        }
         Ok((from, zones))
     }
 }

@@ -168,7 +168,13 @@ fn a_comparison_has_no_formula_unless_it_is_raw() {
     shell.write("w.toml", format!("[cluster]\nprotocol = \"lww\"\n{centres}\n"));
     let arguments =
         "compare w.toml --ops 100 --rounds 2 --conditions healthy --csv t.csv --svg t.svg";
-    for (more, zone) in [(&[][..], format!("'{NAME}")), (&["--raw"], NAME.to_owned())] {
+    for (more, zone) in [
+        (
+            &[][..],
+            format!("'{}", NAME.replace('\u{1b}', "\\u{1b}").replace('\u{202e}', "\\u{202e}")),
+        ),
+        (&["--raw"], NAME.to_owned()),
+    ] {
         quorate(&shell, arguments, more).ends(0);
         let mut table = csv::Reader::from_path(shell.path("t.csv")).expect("it is written");
         let rows: Vec<Vec<String>> = table.deserialize().map(|row| row.expect("a row")).collect();

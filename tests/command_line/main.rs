@@ -32,6 +32,7 @@ mod fields;
 #[path = "../common/five_nights.rs"]
 mod five_nights;
 mod gate;
+mod hidden_characters;
 mod histories;
 #[cfg(target_os = "linux")]
 mod install;

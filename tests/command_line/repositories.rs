@@ -119,7 +119,7 @@ fn an_accepted_finding_needs_a_reason_and_covers_no_other() {
     accept("path = 'a'\nrule = 'failures'\nreason = 'staging'");
     let report = shell.quorate("explain --from . --json").ends(1).json();
     assert!(open(&report).iter().all(|it| it.contains("b/compose.yaml")), "{report:#}");
-    accept("path = '.'\nrule = 'failures'\nreason = 'staging'");
+    accept("path = '.'\nrule = 'FAILURES'\nreason = 'staging'");
     assert!(
         shell.quorate("explain --from .").ends(0).out.contains("apart from 2 accepted findings")
     );

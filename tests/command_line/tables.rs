@@ -31,6 +31,8 @@ fn read(file: &[u8]) -> Vec<Event> {
 fn value() -> impl Strategy<Value = Datum> {
     let words =
         vec!["", "2", "2.0", "-5", "+5", "null", "TRUE", "[1,2]", "\"a\"", "'=a", ":a", "0 :ok x"];
+    let escapes =
+        vec!["\u{1b}", "\u{85}", "\u{202e}", "\\u{1b}", "\\u{", "}", "1", "=", "[\"\u{9b}\"]"];
     let plain = prop_oneof![
         Just(Datum::Nil),
         any::<bool>().prop_map(Datum::Bool),
@@ -38,6 +40,8 @@ fn value() -> impl Strategy<Value = Datum> {
         prop::sample::select(vec![-1.5, 1e-9, 2.0]).prop_map(|it: f64| Datum::Float(it.into())),
         prop::sample::select(words).prop_map(Datum::text),
         "[-=+@'\" ,;#\t\r\n1aé]{0,4}".prop_map(|text| Datum::text(&text)),
+        prop::collection::vec(prop::sample::select(escapes), 1..4)
+            .prop_map(|parts| Datum::text(&parts.concat())),
     ];
     prop_oneof![4 => plain.clone(), 1 => prop::collection::vec(plain, 0..3).prop_map(Datum::List)]
 }
@@ -100,6 +104,7 @@ proptest! {
         for row in csv::Reader::from_reader(&csv(&events, false)[..]).records() {
             for cell in &row.unwrap() {
                 prop_assert!(!cell.starts_with(['=', '+', '-', '@', '\t', '\r']) || cell.parse::<f64>().is_ok(), "{cell}");
+                prop_assert!(!cell.contains(['\r', '\u{1b}', '\u{85}', '\u{9b}', '\u{202e}']), "{cell:?}");
             }
         }
     }

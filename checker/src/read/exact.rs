@@ -77,6 +77,24 @@ fn named(entries: Vec<(Datum, Datum)>) -> Vec<(Box<str>, Datum)> {
     entries.into_iter().filter_map(|(name, datum)| Some((name.as_name()?.into(), datum))).collect()
 }
 
+/// A text with the characters that escapes such as `\u{1b}` stand for. A cell shows hidden characters in that way.
+fn unescaped(text: &str) -> String {
+    let mut parts = text.split("\\u{");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let escape = part.split_once('}').and_then(|(digits, rest)| {
+            Some((char::from_u32(u32::from_str_radix(digits, 16).ok()?)?, rest))
+        });
+        if let Some((letter, rest)) = escape {
+            plain.push(letter);
+            plain.push_str(rest);
+        } else {
+            plain.extend(["\\u{", part]);
+        }
+    }
+    plain
+}
+
 /// Replaces a cell, unless someone has changed it: that change would be lost.
 fn replace(
     line: u64,
@@ -96,7 +114,13 @@ fn replace(
                 }
                 (other, cell) => other == *cell,
             };
-            is_same(text) || is_same(&format!("'{text}"))
+            let is_escaped = |other: &str| match &cell {
+                Datum::Text(cell) => {
+                    unescaped(other).split_whitespace().eq(unescaped(cell).split_whitespace())
+                }
+                _ => false,
+            };
+            [text, &format!("'{text}")].into_iter().any(|other| is_same(other) || is_escaped(other))
         };
         if !spellings.into_iter().any(is_cell) {
             let problem = format!("found {}, but `exact` has {}", cell.brief(), exact.brief());

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, ensure};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use quorate_engine::runs::store::replace;
-use quorate_engine::support::extra;
+use quorate_engine::support::{escape, extra};
 
 pub(super) use self::content::with_checksum;
 pub(super) use self::preflight::check_outputs;
@@ -109,7 +109,21 @@ impl OutputFile {
     }
 
     /// Writes the file. Markdown is appended, since the steps of a CI job share one summary.
+    ///
+    /// People print these files, so whatever hidden character a name has brought this far is escaped here.
     pub(super) fn write(&self, text: &str) -> Result<()> {
+        let text = match self.kind {
+            Kind::Junit | Kind::Markdown | Kind::Page | Kind::Picture | Kind::Histograms => {
+                escape::terminal(text)
+            }
+            Kind::Sarif
+            | Kind::Certificate
+            | Kind::Baseline
+            | Kind::Calibration
+            | Kind::NodeModel => escape::json(text),
+            // Their writers escape each value, since they may have to read back unchanged.
+            Kind::Table | Kind::Latencies | Kind::Workload => text.into(),
+        };
         self.write_with(&|out| out.write_all(text.as_bytes()))
     }
 

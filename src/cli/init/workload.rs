@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context as _, Error, Result, ensure};
 use quorate_engine::databases::live::Existing;
 use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::support::escape;
+use quorate_engine::support::{escape, toml_text};
 use quorate_engine::workloads::File;
 use toml::Value;
 
@@ -66,8 +66,8 @@ fault = "partition"
 fault = "crash"
 "#;
 
-fn quoted(text: impl Display) -> Value {
-    format!("{text}").into()
+fn quoted(text: impl Display) -> String {
+    toml_text::visible(&Value::from(text.to_string()).to_string())
 }
 
 fn simulated(config: &DatabaseConfig, origin: Option<&str>, args: &InitArgs) -> Result<String> {

@@ -38,17 +38,52 @@ pub trait TomlText {
 
 impl TomlText for String {
     fn table(&mut self, name: &str) {
-        *self += &format!("\n[{}]\n", name.to_toml_key());
+        *self += &format!("\n[{}]\n", visible(&name.to_toml_key()));
     }
 
     fn array_table(&mut self, path: &[&str]) {
         let keys: Vec<Self> = path.iter().map(ToTomlKey::to_toml_key).collect();
-        *self += &format!("\n[[{}]]\n", keys.join("."));
+        *self += &format!("\n[[{}]]\n", visible(&keys.join(".")));
     }
 
     fn formatted_field(&mut self, name: &str, toml: &str) {
-        *self += &format!("{} = {toml}\n", name.to_toml_key());
+        *self += &visible(&format!("{} = {toml}\n", name.to_toml_key()));
     }
+}
+
+/// The same TOML, which must have no comments, with the hidden characters of its strings escaped. TOML itself allows most of them.
+pub fn visible(toml: &str) -> String {
+    let has_hidden = |text: &str| text.contains(|letter| letter > ' ' && escape::is_hidden(letter));
+    let (mut out, mut rest) = (String::new(), toml);
+    while let Some(start) = rest.find(['"', '\'']) {
+        let end = start + string_length(&rest[start..]);
+        let string = &rest[start..end];
+        out += &rest[..start];
+        // A string in single quotes has no escapes, so it gets double ones.
+        match has_hidden(string).then(|| string.parse()) {
+            Some(Ok(toml::Value::String(text))) => out += &QuotedKey(&text).to_toml_key(),
+            _ => out += string,
+        }
+        rest = &rest[end..];
+    }
+    out + rest
+}
+
+/// The bytes of the string with which a text begins, with its quotes.
+fn string_length(text: &str) -> usize {
+    let bytes = text.as_bytes();
+    let quote = bytes[0];
+    let delimiter = &bytes[..if bytes.starts_with(&[quote; 3]) { 3 } else { 1 }];
+    let mut at = delimiter.len();
+    while at < bytes.len() && !bytes[at..].starts_with(delimiter) {
+        at += if quote == b'"' && bytes[at] == b'\\' { 2 } else { 1 };
+    }
+    at += delimiter.len();
+    // The text of a string with three quotes may end with further ones.
+    while delimiter.len() == 3 && bytes.get(at) == Some(&quote) {
+        at += 1;
+    }
+    at.min(bytes.len())
 }
 
 /// A table on one line, with its entries in this order.
@@ -124,6 +159,7 @@ mod tests {
             prop_assert!(!document.contains(|c| c != '\n' && escape::is_hidden(c)), "{}", document);
             document.table(&text);
             document.field(&text, &text);
+            prop_assert!(!document.contains(|c| c > ' ' && escape::is_hidden(c)), "{}", document);
             let read: toml::Table = document.parse().unwrap();
             prop_assert_eq!(read["inline"][&text].as_integer(), Some(1));
             prop_assert_eq!(read[&text][&text].as_str(), Some(&*text));

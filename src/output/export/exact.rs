@@ -1,6 +1,7 @@
 //! The column `exact` of a CSV table: what the other cells do not say, so that the history can be read back.
 
 use quorate_checker::{Datum, Event, EventKind};
+use quorate_engine::support::escape;
 
 /// The fields of the JSON object in one cell. In most rows, there are none.
 #[derive(Default)]
@@ -58,6 +59,7 @@ impl Exact {
         if self.fields.is_empty() {
             return String::new();
         }
-        serde_json::to_string(&Datum::Map(self.fields)).unwrap_or_default()
+        escape::json(&serde_json::to_string(&Datum::Map(self.fields)).unwrap_or_default())
+            .into_owned()
     }
 }

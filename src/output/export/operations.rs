@@ -6,6 +6,7 @@ use std::{array, mem};
 
 use quorate_checker::{Datum, Event, Process};
 use quorate_engine::compat::release::before_0_2;
+use quorate_engine::support::escape;
 
 use super::exact::Exact;
 use super::rows::{Row, Rows, VALUES, text};
@@ -73,7 +74,8 @@ impl<W: Write> OperationsTable<W> {
         })
     }
 
-    /// Leaves text unchanged. Otherwise, an apostrophe precedes text that a spreadsheet would run as a formula.
+    /// Leaves text unchanged. Otherwise, an apostrophe precedes text that a spreadsheet would run as a formula, and hidden
+    /// characters are spelled out.
     #[must_use]
     pub fn raw(self) -> Self {
         Self { is_raw: true, ..self }
@@ -100,8 +102,11 @@ impl<W: Write> OperationsTable<W> {
         let mut exact = Exact::default();
         let mut cell = |name, datum: Option<&Datum>| {
             let mut cell = datum.and_then(text).unwrap_or_default();
-            if !self.is_raw && quorate_engine::support::escape::is_formula(&cell) {
-                cell.insert(0, '\'');
+            if !self.is_raw {
+                cell = match datum {
+                    Some(Datum::List(_) | Datum::Map(_)) => escape::json(&cell).into_owned(),
+                    _ => escape::cell_text(&cell).into_owned(),
+                };
             }
             exact.of_cell(name, &cell, datum);
             cell

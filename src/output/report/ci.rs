@@ -61,7 +61,7 @@ pub(super) fn suite(name: &str, cases: &[TestCase]) -> String {
             }
         }
     };
-    suite.into_string() + "\n"
+    escape::terminal(&suite.0).into_owned() + "\n"
 }
 
 /// JUnit XML with one test, which is skipped since nothing was judged.

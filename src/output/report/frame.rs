@@ -1,6 +1,7 @@
 //! The frame of every HTML page.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use quorate_engine::support::escape;
 
 /// What a page says about itself.
 #[derive(Debug, Clone, Copy)]
@@ -13,7 +14,7 @@ pub(crate) struct Head<'a> {
 }
 
 impl Head<'_> {
-    /// The whole page with this body.
+    /// The whole page with this body. Hidden characters are spelled out, so embedded JSON must have escaped its own.
     pub(crate) fn page(self, body: &Markup) -> String {
         let page = html! {
             (DOCTYPE) "\n"
@@ -33,7 +34,7 @@ impl Head<'_> {
             }
             "\n"
         };
-        page.into_string()
+        escape::terminal(&page.0).into_owned()
     }
 }
 

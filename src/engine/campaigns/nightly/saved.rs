@@ -165,6 +165,7 @@ impl Saved {
     pub(super) fn save(&self, dir: &Path) -> Result<()> {
         create_dir(dir)?;
         let finding = toml::to_string(&Tables { finding: Some(&self.finding) })?;
+        let finding = crate::support::toml_text::visible(&finding);
         let text = format!("{BEGIN}\n{}\n{finding}\n{END}\n", self.workload);
         write(&dir.join(format!("{}.toml", self.id())), &text)
     }

@@ -85,7 +85,10 @@ impl Accepted {
                 "it has version {version}, and this Quorate reads up to {VERSION}; upgrade Quorate"
             ));
         }
-        let all: Self = toml::from_str(text).map_err(|error| error.to_string())?;
+        let mut all: Self = toml::from_str(text).map_err(|error| error.to_string())?;
+        for rule in all.accept.iter_mut().filter_map(|entry| entry.rule.as_mut()) {
+            rule.make_ascii_lowercase();
+        }
         for Entry { path, rule, reason, .. } in &all.accept {
             if let Some(rule) = rule.as_ref().filter(|rule| !RULES.contains(&rule.as_str())) {
                 return Err(format!("unknown rule `{rule}`; expected {}", list(&RULES)));
@@ -170,7 +173,8 @@ pub(super) fn extended(text: &str, report: &Report, reason: &str) -> String {
         .split_inclusive('\n')
         .filter(|line| !line.replace(' ', "").starts_with("version="))
         .collect();
-    let new =
-        toml::to_string(&Accepted { version: None, accept }).expect("texts are valid in TOML");
+    let new = crate::support::toml_text::visible(
+        &toml::to_string(&Accepted { version: None, accept }).expect("texts are valid in TOML"),
+    );
     format!("version = {VERSION}\n\n{}", format!("{}\n\n{new}", own.trim()).trim_start())
 }

@@ -166,9 +166,15 @@ pub fn is_formula(text: &str) -> bool {
         || text.trim_start().starts_with(['=', '+', '-', '@']) && !is_number()
 }
 
-/// A cell of CSV for a spreadsheet: an apostrophe turns a formula into text.
+/// The text of a cell for people: an apostrophe turns a formula into text, and hidden characters are spelled out.
+pub fn cell_text(text: &str) -> Cow<'_, str> {
+    let shown = terminal(text);
+    if is_formula(text) { format!("'{shown}").into() } else { shown }
+}
+
+/// A cell of CSV for a spreadsheet or a terminal.
 pub fn csv_cell(text: &str) -> String {
-    if is_formula(text) { raw_csv_cell(&format!("'{text}")) } else { raw_csv_cell(text) }
+    raw_csv_cell(&cell_text(text))
 }
 
 /// A cell of CSV for a program: exactly the text, quoted if necessary.

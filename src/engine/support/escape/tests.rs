@@ -111,7 +111,8 @@ proptest! {
         let row = csv_row(&format!("{},{}\n", raw_csv_cell(&text), csv_cell(&text)));
         prop_assert_eq!(row.len(), 2);
         prop_assert_eq!(&row[0], &text);
-        prop_assert!(row[1] == text || row[1].strip_prefix('\'') == Some(&text));
+        let shown = terminal(&text);
+        prop_assert!(row[1] == shown || row[1].strip_prefix('\'') == Some(&shown));
         prop_assert!(!row[1].starts_with(['=', '+', '-', '@']) || text.parse::<f64>().is_ok());
     }
 

@@ -8,7 +8,6 @@ use quorate_engine::campaigns::recommend::{Candidate, Missed, Ranked};
 use quorate_engine::campaigns::statistics::Estimate;
 use quorate_engine::model::promise::Condition;
 use quorate_engine::runs::judge::Mark;
-use quorate_engine::support::escape;
 
 use super::chart::inked;
 use super::choice::ChoiceReport;
@@ -150,9 +149,7 @@ impl ComparisonReport<'_> {
             }
         };
         let style = [STYLE, OWN_STYLE, &dark_style(&body.0)].concat();
-        let page = Head { title: "Quorate: comparison", style: &style, policy: None }.page(&body);
-        // Names may have hidden characters, which `maud` lets through.
-        escape::terminal(&page).into_owned()
+        Head { title: "Quorate: comparison", style: &style, policy: None }.page(&body)
     }
 
     fn answer(&self) -> Answer {

@@ -127,9 +127,9 @@ fn nodes_by_origin(subject: &Subject) -> Option<&'static str> {
 /// Escapes JSON so that it cannot close its `script` element. The escaped characters only occur in strings.
 fn inside_script(json: &str) -> String {
     let mut safe = String::with_capacity(json.len());
-    for c in json.chars() {
+    for c in quorate_engine::support::escape::json(json).chars() {
         match c {
-            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
+            '<' | '>' | '&' => {
                 let _ = write!(safe, "\\u{:04x}", u32::from(c));
             }
             c => safe.push(c),
