@@ -19,7 +19,7 @@ use super::Exit;
 use super::database::{DatabaseArgs, assignment};
 use super::files::{Kind, OutputFile, after_verdict, with_checksum};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended_on_screen, for_files, for_gate, for_remedy, on_screen};
+use super::next::{Next, ended_on_screen, for_files, for_gate, for_remedy, for_zones, on_screen};
 use super::output::OutputArgs;
 use super::question::under_faults;
 use super::repository::{RepositoryArgs, Shown};
@@ -271,6 +271,13 @@ impl QuestionArgs {
     }
 
     fn next(&self, line: &Retyped, search: Search<'_>) -> Option<Next> {
+        // Other settings cannot make up for zones that the cluster lacks.
+        let has_zones = |domain: &_| search.deployment.topology.zones(*domain).names.len() > 1;
+        if self.requirements.needs_simulation()
+            && !self.requirements.of_theory().zones.iter().all(has_zones)
+        {
+            return for_zones(line, search);
+        }
         if self.requirements.needs_simulation() {
             let open = line
                 .without(&["read", "write", "html", "junit", "markdown"])

@@ -24,7 +24,7 @@ use super::output::OutputArgs;
 use super::progress::Progress;
 use super::script::{Saved, save, script_text};
 use super::workloads::load;
-use super::{Exit, find_named, print};
+use super::{Exit, find_named};
 
 const EXAMPLES: &str = "Examples:
   quorate shrink store/20261123T201500-stale-read-7
@@ -156,7 +156,10 @@ fn not_shrunk(
         (Unshrinkable::Another { found, .. }, Some(wanted)) => shrink::not_shown(wanted, found),
         _ => why.to_string(),
     };
-    print(&format!("{}, seed {seed}: {text}\n", workload.name))?;
+    args.output.print(
+        || json!({ "workload": workload.name, "seed": seed, "script": null, "why": text }),
+        || format!("{}, seed {seed}: {text}\n", workload.name),
+    )?;
     Ok(if *why == Unshrinkable::Interrupted { Exit::Unknown } else { Exit::NotAsExpected })
 }
 

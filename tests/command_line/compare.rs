@@ -400,3 +400,16 @@ fn limits_on_latency_and_stale_reads_mean_the_same_in_all_three_commands() {
         }
     }
 }
+
+#[test]
+fn a_cluster_that_one_failure_stops_gets_no_figures_of_a_larger_one() {
+    let shell = Shell::new();
+    for (nodes, is_modelled) in [(2, false), (3, true)] {
+        let arguments = format!(
+            "compare cassandra --nodes {nodes} --rf 3 --nemesis node-down --rounds 1 --ops 200"
+        );
+        let out = shell.quorate(&arguments).ends(0).out;
+        assert_eq!(out.contains("not modelled"), !is_modelled, "{out}");
+        assert_eq!(out.contains(" 0%"), is_modelled, "{out}");
+    }
+}

@@ -111,6 +111,7 @@ fn other_commands_lead_to_a_pass_too() {
         "torture riak --expect linearizable --runs 5 --seed 1 --archive nights --max-size 10MB",
         "explain etcd --nodes 2 --restart",
         "explain cassandra --dcs 2 --lose-dc",
+        "explain quorums --lose-rack --max-latency 20ms",
         "explain examples/repository/pull-request",
         "recommend etcd --rf 3 --failures 2 --rounds 2",
         "compare cassandra --read ONE,TWO --write ONE --consistency linearizable --nemesis none --rounds 2 --ops 300",
@@ -120,6 +121,13 @@ fn other_commands_lead_to_a_pass_too() {
         let after = pasted(&shell, &next);
         assert_eq!(after.code, Some(0), "{call}: {next}: {after:#?}");
     }
+}
+
+#[test]
+fn the_command_after_a_probe_of_several_settings_explains_the_one_that_fails() {
+    let (shell, call) = (Shell::new(), "probe -n 3 -r 2,1,3 -w 2 --consistency linearizable");
+    let (_, next) = suggestion(call, &shell.quorate(call).ends(1));
+    assert!(pasted(&shell, &next).ends(1).out.contains("R + W = 1 + 2"), "{next}");
 }
 
 #[test]

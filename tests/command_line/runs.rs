@@ -240,3 +240,11 @@ fn help_has_examples_and_usage_errors_have_hints() {
         assert_eq!(called.out, "", "{mistake}");
     }
 }
+
+#[test]
+fn a_run_that_cannot_be_shrunk_is_reported_as_json() {
+    let shell = Shell::new();
+    shell.quorate("run -n 3 --seed 1 --ops 200").ends(0);
+    let json = shell.quorate(&format!("shrink {} --json", shell.only_run())).ends(1).json();
+    assert!(json["script"].is_null() && json["why"].is_string(), "{json}");
+}

@@ -72,7 +72,17 @@ pub(in crate::cli) fn for_gate(line: &Retyped, search: Search<'_>) -> Option<Nex
     })
 }
 
-/// The same after `recommend` or `compare` has found no settings. `explain` can also change the cluster.
+/// A cluster with the zones that the requirements need. Only a simulation could tell whether it keeps their limits.
+pub(in crate::cli) fn for_zones(line: &Retyped, search: Search<'_>) -> Option<Next> {
+    let unlimited = line.without(&["max-latency", "max-stale", "latencies"]);
+    proposed(
+        &unlimited,
+        search,
+        "This meets the requirements, apart from the limits on latency and stale reads",
+    )
+}
+
+/// A cluster that passes after `recommend` or `compare` has found no settings. `explain` can also change the cluster.
 pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) -> Option<Next> {
     let unlimited = line.without(&["max-latency", "max-stale"]);
     if unlimited.to_string() != line.to_string() {

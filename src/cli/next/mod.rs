@@ -11,7 +11,7 @@ use quorate_engine::support::escape;
 use quorate_output::report::{Screen, continued_command, entry};
 use tracing::subscriber::{NoSubscriber, with_default};
 
-pub(super) use self::gate::{for_files, for_gate, for_remedy, for_requirements};
+pub(super) use self::gate::{for_files, for_gate, for_remedy, for_requirements, for_zones};
 pub(super) use self::runs::{Tested, for_budget};
 use super::terminal;
 use super::vocabulary::Retyped;

@@ -274,7 +274,17 @@ impl Row {
         let stopped = is_stopped.then_some(
             "operations fail on these nodes, but the simulator has a live node for each replica",
         );
-        self.untimed = stopped.or(database.choice().untimed(stops_nodes));
+        // With 2 nodes for 3 replicas, one failure stops a quorum that the 3 simulated nodes would keep.
+        let is_weaker = self.answer.as_ref().zip(database.choice().survived()).is_some_and(
+            |(answer, simulated)| {
+                let (reads, writes) = answer.tolerance.survived();
+                reads == 0 && simulated.reads > 0 || writes == 0 && simulated.writes > 0
+            },
+        );
+        let weaker = (is_weaker && scenarios.contains(&Scenario::NodeDown)).then_some(
+            "losing one of these nodes stops operations, but the simulator has a node for each replica",
+        );
+        self.untimed = stopped.or(weaker).or(database.choice().untimed(stops_nodes));
     }
 
     /// Whether no guarantee for its objects is stronger.
