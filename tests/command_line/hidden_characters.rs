@@ -98,17 +98,22 @@ fn assert_stays_text(calls: &[(&str, i32)], reached: &[&str]) {
 fn in_answers_without_a_run() {
     let calls = [
         (
-            "explain cassandra --nodes NAME=3,us=3 --racks NAME,b,c --rf NAME=3,us=3 --failures 3 --html e.html --junit e.xml --markdown e.md",
-            1,
+            "explain cassandra --nodes NAME=3,us=3 --racks NAME,b,c --rf NAME=3,us=3 --failures 1 --html e.html --junit e.xml --markdown e.md",
+            0,
         ),
         ("explain in/nodes.toml --html nodes.html --svg nodes.svg", 0),
         ("explain --n 3 --r 2 --w 2 --zone NAME=n1,n2 --zone us=n3 --svg zones.svg", 0),
         ("explain --from in --sarif r.sarif --junit r.xml --markdown r.md", 1),
         ("explain --from in --annotations", 1),
         ("explain --from in --accept-all NAME --accepted accepted.toml", 0),
-        ("recommend etcd --rf NAME=2,us=1 --rounds 1 --html best.html", 0),
     ];
-    assert_stays_text(&calls, &["e.html", "nodes.html", "r.sarif", "r.xml", "r.md", "best.html"]);
+    assert_stays_text(&calls, &["e.html", "nodes.html", "r.sarif", "r.xml", "r.md"]);
+}
+
+#[test]
+fn in_a_recommendation() {
+    let call = "recommend etcd --rf NAME=2,us=1 --rounds 1 --html best.html";
+    assert_stays_text(&[(call, 0)], &["best.html"]);
 }
 
 #[test]

@@ -87,7 +87,7 @@ mod tests {
     use proptest::prelude::*;
     use proptest::sample::{select, subsequence};
 
-    use super::Role::*;
+    use super::Role::{Awaited, Doubtful, Job, Named, Other, Scripted, Stated};
     use super::*;
 
     const PATHS: [&str; 6] = ["one", "two", "/shop", "/shop/a", "/shop/ab", "/shop/a/b"];
