@@ -10,6 +10,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use quorate_checker::Budget;
 use quorate_checker::Verdict;
+use quorate_engine::explain::Requirements;
 use quorate_engine::runs::life::{Life, Options, Outcome};
 use quorate_engine::runs::run::Bounds;
 use quorate_engine::runs::store::{RunDir, RunInfo};
@@ -193,6 +194,10 @@ impl RunArgs {
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let resolved = args.resolve()?;
     let mut workload = resolved.workload.clone();
+    let required = resolved.required.as_ref();
+    if required.is_some_and(|required| required.durability) {
+        workload.require_durability();
+    }
     let of_server = workload.real().filter(|_| workload.own_server().is_some());
     super::database::refuse_lists(of_server.into_iter().flat_map(|real| &real.spec().settings))?;
     let seed = args.seed.or(resolved.seed).map_or_else(random_seed, Ok)?;
@@ -211,7 +216,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
     let info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
     let dir = RunDir::create(&args.store, &workload.name, &info)?;
-    let mut performed = perform(args, &workload, (&dir, &info), interrupt)?;
+    let mut performed = perform(args, (&workload, required), (&dir, &info), interrupt)?;
     // What theory predicts must not depend on the seed. The same seed repeats the run, which then goes on.
     if let Outcome::Checked(checked) = &performed.outcome
         && checked.judged.verdict == Verdict::Valid
@@ -220,17 +225,11 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         && let Some(longer) = workload.with_disjoint_quorums()
     {
         workload = longer;
-        performed = perform(args, &workload, (&dir, &info), interrupt)?;
+        performed = perform(args, (&workload, required), (&dir, &info), interrupt)?;
     }
     let Performed { outcome, trace, was_interrupted } = performed;
-    let ended = Ended {
-        args,
-        required: resolved.required.as_ref(),
-        workload: &workload,
-        dir: &dir,
-        info: &info,
-        was_interrupted,
-    };
+    let ended =
+        Ended { args, required, workload: &workload, dir: &dir, info: &info, was_interrupted };
     match outcome {
         Outcome::Checked(checked) => ended.print(&checked, trace),
         Outcome::Unchecked { run, headline } => ended.print_unchecked(&run, headline),
@@ -246,7 +245,7 @@ struct Performed {
 
 fn perform(
     args: &RunArgs,
-    workload: &RunSpec,
+    (workload, required): (&RunSpec, Option<&Requirements>),
     (dir, info): (&RunDir, &RunInfo),
     interrupt: Interrupt,
 ) -> Result<Performed> {
@@ -257,6 +256,7 @@ fn perform(
     };
     let (mut trace, (sender, notices)) = (TraceBuilder::new(), channel());
     let options = Options {
+        required,
         slot: None,
         until_violation: args.keep.until_violation,
         record_only: args.keep.record_only,

@@ -343,7 +343,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     for path in paths.chain(args.workloads.is_empty().then_some(None)) {
         let mut resolved = args.with_options(path)?;
         if resolved.required.as_ref().is_some_and(|required| required.durability) {
-            resolved.workload.require_durability();
+            resolved.workload.require_durability_of_campaign();
         }
         let test = args.target.test(&resolved);
         if !args.target.dry_run

@@ -230,7 +230,7 @@ impl Ended<'_> {
         let shown = RunText {
             caveats,
             levels,
-            required: self.required,
+            required: self.required.zip(checked.marks.as_ref()),
             grounds: Some(&checked.grounds),
             world: Some(info.world),
             is_detailed: args.details,

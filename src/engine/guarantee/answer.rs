@@ -1,7 +1,8 @@
 //! What holds for one dataset.
 
+use super::durability::cause_of_loss;
 use super::events::Events;
-use super::{Breach, Question, StepAnswer, impairment};
+use super::{Breach, Cause, Question, StepAnswer, impairment};
 use crate::cluster::{Dataset, Deployment, Impairment};
 use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, System};
 use crate::model::promise::{
@@ -41,7 +42,8 @@ pub struct Guarantee {
     /// Why `promise` is less than the settings guarantee by themselves.
     pub(crate) breach: Option<Breach>,
     pub(crate) outage: Option<Outage>,
-    pub(crate) loses_to_clocks: bool,
+    /// Why an acknowledged write can be lost, although no more fails than the question says.
+    pub(crate) loss: Option<Cause>,
 }
 
 impl Guarantee {
@@ -169,7 +171,6 @@ impl Deployment {
             .map(|(run, config)| run.events(config, across, model.differences.buffers_writes));
         let outage = replicas.as_ref().and_then(|(run, config)| run.runbook()?.outage(config));
         let mut breach = events.and_then(Events::breach);
-        let loses_to_clocks = config.loses_to_clocks(question.hazards.clock_skew);
         if let Some(breach) = &breach {
             let search = || events.map(Events::remedy).unwrap_or_default();
             promise = breach.remainder(promise, (behaviour.rules)(choice).is_some(), search);
@@ -178,14 +179,15 @@ impl Deployment {
         } else if question.has_runbook() {
             let calm = Hazards { clock_skew: false, wiped: false, ..question.hazards };
             let is_weaker = strongest(question.hazards) < strongest(calm)
-                || loses_to_clocks != config.loses_to_clocks(false);
+                || config.loses_to_clocks(question.hazards.clock_skew)
+                    != config.loses_to_clocks(false);
             breach = is_weaker.then(|| Breach::Hazard(promise.clone()));
         }
         Ok(Guarantee {
             breach,
             outage,
             steps: events.map(Events::steps).unwrap_or_default(),
-            loses_to_clocks,
+            loss: cause_of_loss(&config, Some(&modelled), question.hazards, &promise),
             config: choice.database_config(),
             title: choice.to_string(),
             promise,

@@ -23,8 +23,14 @@ pub(crate) enum Cause {
     Breach(Breach),
 
     // Durability.
+    /// A node that lacks acknowledged writes may become the leader.
+    Failover,
     NoGuarantee(Promise),
     OlderTimestamp,
+    /// A write takes its version from replicas that need not have the latest one.
+    LowerVersion,
+    /// The same, unless the server orders writes in another way, which its description does not say.
+    UnknownVersions,
     /// A standby takes over after these nodes have failed.
     Promotion(Vec<String>),
     /// A write is on one node only, or a failover rolls it back.
@@ -55,6 +61,9 @@ impl fmt::Display for Cause {
             Self::NoGuarantee(Promise { rule: Some(_), because, .. }) => write!(f, "reads can miss an acknowledged write for good, because {because}"),
             Self::NoGuarantee(promise) => f.write_str(&promise.because),
             Self::OlderTimestamp => f.write_str("an acknowledged write is lost if its timestamp is not above that of an earlier write"),
+            Self::Failover => f.write_str("a failover can lose acknowledged writes"),
+            Self::LowerVersion => f.write_str("an acknowledged write is lost if it misses an earlier write, and takes a lower version"),
+            Self::UnknownVersions => f.write_str("version counters would lose acknowledged writes with these quorums, and `server.quorums` does not state its `versions`"),
             Self::Promotion(nodes) => write!(f, "a failover after losing {} can lose acknowledged writes", some_of(nodes)),
             Self::TooFewCopies => f.write_str("it can lose acknowledged writes"),
             Self::TooFewNodes { reads, writes } => {

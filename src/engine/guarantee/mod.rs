@@ -12,6 +12,7 @@
 mod answer;
 mod breach;
 mod cause;
+mod durability;
 mod events;
 mod impairment;
 mod levels;

@@ -1,6 +1,6 @@
 //! The guarantee that a run is tested for.
 
-use super::parts::nothing_kept;
+use super::durability::OfRun;
 use super::{Breach, Cause, Consistency, Failure, Guaranteed, StepAnswer};
 use crate::databases::live::Existing;
 use crate::databases::settings::DatabaseSettings;
@@ -114,13 +114,20 @@ impl RunSpec {
         let breach =
             self.breach(of_settings.condition).or(is_weaker.then_some(Breach::Hazard(of_settings)));
         let promise = self.promise();
+        let loss = match self.acknowledged_writes(&promise) {
+            OfRun::MayBeLost(cause) => Some(cause),
+            OfRun::Kept => None,
+            // A run that requires durability then tests it, provided that its store guarantees anything.
+            OfRun::Unknown => (promise.condition <= Condition::WrittenValues)
+                .then(|| Cause::NoGuarantee(promise.clone())),
+        };
         Guaranteed {
             consistency: Consistency {
                 condition: promise.condition,
                 needs_clocks: self.needs_clocks(),
                 breach: breach.filter(Breach::is_of_runbook),
             },
-            durability: Vec::from_iter(nothing_kept(&promise)),
+            durability: Vec::from_iter(loss.map(|cause| (Failure::Assumed, cause))),
             availability: Vec::from_iter(self.outage().map(|cause| (Failure::Assumed, cause))),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{Answer, Breach, Cause, Severity, Weakness};
 use crate::databases::settings::Assumption;
-use crate::model::promise::{Condition, Promise};
+use crate::model::promise::Condition;
 use crate::model::topology::Domain;
 
 #[derive(Debug, Clone)]
@@ -36,12 +36,6 @@ impl Consistency {
     pub(crate) fn of(condition: Condition) -> Self {
         Self { condition, needs_clocks: false, breach: None }
     }
-}
-
-/// Without even eventual consistency, no read need ever return an acknowledged write.
-pub(super) fn nothing_kept(promise: &Promise) -> Option<(Failure, Cause)> {
-    (promise.condition <= Condition::WrittenValues)
-        .then(|| (Failure::Assumed, Cause::NoGuarantee(promise.clone())))
 }
 
 impl Answer {
@@ -79,9 +73,7 @@ impl Answer {
         let (reads, writes) = self.tolerance.survived();
         availability
             .push((Failure::Nodes(reads.min(writes) + 1), Cause::TooFewNodes { reads, writes }));
-        durability.extend(nothing_kept(&guarantee.promise));
-        durability
-            .extend(guarantee.loses_to_clocks.then_some((Failure::Assumed, Cause::OlderTimestamp)));
+        durability.extend(guarantee.loss.clone().map(|cause| (Failure::Assumed, cause)));
         durability.extend(self.lossy_promotion(reads.min(writes)));
         let consistency = Consistency {
             condition: guarantee.promise.condition,

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::Answer;
+use super::{Answer, Cause};
 use crate::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure, some_of};
 use crate::support::sort::StableSort as _;
 use crate::support::wording::or_list;
@@ -125,8 +125,8 @@ impl Weakness {
                 ),
             );
         }
-        if guarantee.keeps_acknowledged == Some(false) {
-            add(Severity::FailoverLoses, "a failover can lose acknowledged writes".to_owned());
+        if let Some(cause @ Cause::Failover) = &guarantee.loss {
+            add(Severity::FailoverLoses, cause.to_string());
         }
         if clients.iter().any(|one| takes(&one.data, 1)) {
             add(Severity::NodeLoses, "losing one disk can lose acknowledged writes".to_owned());

@@ -10,6 +10,7 @@ use std::sync::mpsc::Sender;
 use anyhow::{Context, Result};
 use quorate_checker::{Assessment, Budget, Cancel, Conclusion, Event, Gap, History};
 
+use super::judge::gate::Marks;
 use super::judge::{
     Grounds, Headline, Judged, Mark, Summary, gaps_of_streamed, judge_with_grounds, streamed,
     summarize_with_grounds,
@@ -21,6 +22,7 @@ use super::run::{
 use super::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
 use super::timing::Timing;
 use super::verdict::{VerdictFile, caveats_of_run};
+use crate::guarantee::Requirements;
 use crate::support::time::Nanos;
 use crate::support::wording::counted;
 use crate::workloads::RunSpec;
@@ -41,6 +43,8 @@ pub struct Life<'r> {
 /// What a command can ask of a run besides its description.
 #[derive(Default)]
 pub struct Options<'r> {
+    /// What the user requires besides what the workload expects.
+    pub required: Option<&'r Requirements>,
     /// Checks the history while it is recorded, and stops at the first violation.
     pub until_violation: bool,
     /// Keeps the history out of memory, so that it is not checked at the end.
@@ -94,6 +98,8 @@ pub struct Checked {
     pub verdict: VerdictFile,
     pub judged: Judged,
     pub grounds: Grounds,
+    /// `None` if nothing is required.
+    pub marks: Option<Marks>,
     pub duration: Nanos,
     pub traffic: Traffic,
     pub timing: Timing,
@@ -198,7 +204,7 @@ impl Life<'_> {
 
     /// A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
     fn conclude(self, run: Run, cut: Option<Cut>, observer: &mut dyn Observer) -> Result<Outcome> {
-        let Self { workload, dir, info, .. } = self;
+        let Self { workload, dir, info, options, .. } = self;
         let (duration, traffic, timing) = (run.duration, run.traffic, run.timing.clone());
         let (was_stopped, budget) = (run.stopped_at.is_some(), observer.begin_check(&run));
         let (mut judged, grounds) =
@@ -207,6 +213,10 @@ impl Life<'_> {
             && judged.headline.mark == Mark::Inconclusive
         {
             judged.headline = Headline::inconclusive(why_cut(cut));
+        }
+        let marks = options.required.map(|required| Marks::of_run(required, &judged, &grounds));
+        if let Some(marks) = &marks {
+            judged.headline = marks.decide(judged.headline);
         }
         let mut verdict = VerdictFile::of_judged(
             workload,
@@ -226,6 +236,7 @@ impl Life<'_> {
             verdict,
             judged,
             grounds,
+            marks,
             duration,
             traffic,
             timing,

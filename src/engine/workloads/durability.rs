@@ -1,4 +1,5 @@
-//! Durability, a guarantee beside the consistency level: no acknowledged write is lost.
+//! How a run tests durability: that no acknowledged write is lost. `guarantee/durability.rs` decides whether that is
+//! guaranteed.
 
 use quorate_checker::{Anomaly, Isolation};
 
@@ -6,7 +7,7 @@ use super::file::File;
 use super::{Expectation, RunSpec, WorkloadError};
 use crate::databases::live::Existing;
 use crate::model::nemesis::FaultKind;
-use crate::model::promise::{Condition, keeps_acknowledged, reads_meet_writes};
+use crate::model::promise::{Condition, reads_meet_writes};
 use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting};
 use crate::worlds::Target;
 
@@ -16,7 +17,7 @@ use crate::worlds::Target;
 pub enum DurabilityPromise {
     /// They survive, as `quorate explain` says.
     Guaranteed,
-    /// A failover, a slow clock, or the loss of unsynced or wiped data may lose some.
+    /// A failover, a slow clock, a lower version, or the loss of unsynced or wiped data may lose some.
     NotGuaranteed,
     /// Nothing is known, as of an external program that only declares eventual consistency.
     Unstated,
@@ -30,6 +31,8 @@ pub struct DurabilityTest {
     pub(crate) is_expected: bool,
     /// Whether the consistency level allows stale reads. If it does not, every loss also violates that level.
     pub(crate) allows_stale_reads: bool,
+    /// Whether the settings allow a loss after which a register is as if it had never been written.
+    pub(crate) may_empty_registers: bool,
 }
 
 impl DurabilityTest {
@@ -52,24 +55,40 @@ impl DurabilityTest {
 impl RunSpec {
     /// What is guaranteed and expected of acknowledged writes.
     pub fn durability(&self) -> DurabilityTest {
-        let condition = self.promise().condition;
+        let promise = self.promise();
+        let condition = promise.condition;
+        let writes = self.acknowledged_writes(&promise);
         DurabilityTest {
-            promise: self.durability_promise(condition),
+            promise: writes.promise(),
+            may_empty_registers: writes.may_empty_registers(),
             is_expected: self.expect == Expectation::DURABLE,
             allows_stale_reads: !condition.forbids(Anomaly::StaleRead)
                 || self.may_read_old_versions(condition),
         }
     }
 
-    /// Makes a lost write fail a simulated campaign, which then adds no fault that may lose one.
+    /// Makes a lost write fail a run, and makes the run look for one, also if nothing says that its store is durable.
     pub fn require_durability(&mut self) {
+        if self.durability().promise == DurabilityPromise::Unstated {
+            self.expect_durable();
+        }
+    }
+
+    /// The same for a campaign. If it is simulated, it then adds no fault that may lose a write.
+    pub fn require_durability_of_campaign(&mut self) {
+        if self.is_real() {
+            self.require_durability();
+        } else if !self.durability().may_lose_writes() {
+            self.expect_durable();
+        }
+    }
+
+    /// Changes nothing if the check of the consistency level finds every loss, or if no run could show one.
+    fn expect_durable(&mut self) {
         let durable = Self { expect: Expectation::DURABLE, ..self.clone() };
-        let test = self.durability();
-        if !self.is_real()
-            && self.expect == Expectation::Promise
+        if self.expect == Expectation::Promise
             && self.promise().condition > Condition::WrittenValues
-            && test.allows_stale_reads
-            && !test.may_lose_writes()
+            && self.durability().allows_stale_reads
             && why_untestable(&durable).is_none()
         {
             *self = durable;
@@ -77,41 +96,10 @@ impl RunSpec {
     }
 
     /// Whether transactions on lists or registers have an isolation level that ignores real time.
-    fn may_read_old_versions(&self, condition: Condition) -> bool {
+    pub(crate) fn may_read_old_versions(&self, condition: Condition) -> bool {
         let real_time = [Isolation::StrictSerializable, Isolation::StrongSnapshotIsolation];
         matches!(self.clients.registers.object, Object::List | Object::RwRegister)
             && matches!(condition, Condition::Isolated(level) if !real_time.contains(&level))
-    }
-
-    fn durability_promise(&self, condition: Condition) -> DurabilityPromise {
-        let includes_it = matches!(condition, Condition::StrongEventual | Condition::AtLeastOnce)
-            || condition.forbids(Anomaly::LostWrite);
-        if includes_it && !self.may_read_old_versions(condition) {
-            return DurabilityPromise::Guaranteed;
-        }
-        if self.has_declared_guarantee() {
-            return DurabilityPromise::Unstated;
-        }
-        let hazards = self.hazards();
-        let has_guarantee = condition > Condition::WrittenValues;
-        match self.modelled_config().as_ref().and_then(keeps_acknowledged) {
-            Some(true) if has_guarantee && self.model_has_guarantee() => {
-                DurabilityPromise::Guaranteed
-            }
-            Some(_) => DurabilityPromise::NotGuaranteed,
-            None if !has_guarantee
-                && (hazards.wiped
-                    || hazards.lost_unsynced
-                    || self.has_store_events()
-                    || self.has_deletes()) =>
-            {
-                DurabilityPromise::NotGuaranteed
-            }
-            None if !self.is_real() && self.config.loses_to_clocks(hazards.clock_skew) => {
-                DurabilityPromise::NotGuaranteed
-            }
-            None => DurabilityPromise::Unstated,
-        }
     }
 
     /// The simulated cluster, or the one by which `quorate explain` answers for a real system.
@@ -125,15 +113,6 @@ impl RunSpec {
             Target::Program(_) => None,
             Target::Simulated => Some(self.config.clone()),
         }
-    }
-
-    /// Whether `quorate explain` guarantees anything. A real system may document more, such as convergence after a
-    /// crash that loses writes.
-    fn model_has_guarantee(&self) -> bool {
-        let mut hazards = self.hazards();
-        hazards.lost_unsynced |= self.kills_deferred_writes();
-        let explained = || self.real()?.terms(self.config.n)?.choice().ok()?.promise(hazards);
-        explained().is_none_or(|promise| promise.condition > Condition::WrittenValues)
     }
 
     fn kills(&self) -> bool {
@@ -153,7 +132,7 @@ impl RunSpec {
     }
 
     /// Whether it kills nodes of a real system that may not have handed an acknowledged write to the kernel yet.
-    fn kills_deferred_writes(&self) -> bool {
+    pub(crate) fn kills_deferred_writes(&self) -> bool {
         self.kills()
             && self.real().is_some_and(|real| (real.system.internals.defers_writes)(real.spec()))
     }
@@ -168,6 +147,11 @@ impl RunSpec {
             && !self.has_store_events()
             && (has_plain_quorums && reads_meet_writes(config)
                 || self.promise().condition.forbids(Anomaly::StaleRead))
+    }
+
+    /// Whether a read returns only one of the values that its replicas keep.
+    pub(crate) fn reads_pick_a_sibling(&self) -> bool {
+        !self.is_real() && self.config.protocol == Protocol::Siblings
     }
 
     /// Whether each node reads from a quorum of its own choice, so that no node's answer stands for another's.

@@ -20,7 +20,7 @@ pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 use self::servers::Servers;
 use crate::model::client::{Operation, Response};
 use crate::model::nemesis::{Change, Link, Occurrence};
-use crate::model::protocol::{NodeId, RequestId};
+use crate::model::protocol::{Key, NodeId, RequestId, Value};
 use crate::support::time::Nanos;
 
 /// What became of the leader of a cluster that already runs.
@@ -128,6 +128,11 @@ pub trait World {
 
     /// The servers, if this world has started those of a real system.
     fn servers(&mut self) -> Option<&mut dyn Servers> {
+        None
+    }
+
+    /// The values that the replicas of a register keep as siblings; `None` if this world cannot look into them.
+    fn stored_siblings(&self, _key: Key) -> Option<Vec<Value>> {
         None
     }
 

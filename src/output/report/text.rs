@@ -5,11 +5,11 @@ use std::fmt::Write;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
 use quorate_engine::databases::live::Existing;
-use quorate_engine::explain::{Requirement, Requirements};
-use quorate_engine::guarantee::RequiredModel;
+use quorate_engine::explain::Requirements;
 use quorate_engine::model::client::Action;
 use quorate_engine::model::promise::{Condition, Promise};
 use quorate_engine::model::protocol::Object;
+use quorate_engine::runs::judge::gate::Marks;
 use quorate_engine::runs::judge::{
     DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Mark,
     Outcomes,
@@ -76,7 +76,7 @@ pub struct RunText<'a> {
     pub caveats: &'a Caveats,
     pub grounds: Option<&'a Grounds>,
     pub world: Option<WorldKind>,
-    pub required: Option<&'a Requirements>,
+    pub required: Option<(&'a Requirements, &'a Marks)>,
     /// What the levels in the name of a simulated database stand for.
     pub levels: &'a str,
     /// Whether to leave nothing out. Otherwise the text is meant for one screen.
@@ -97,8 +97,8 @@ pub fn run_screen(
     body.part().push('\n');
     *body.part() += &wrap(&format!("{subject}{levels}"), 0, 2);
     *body.shorter(Rank::Helpful) += &wrap(&subject, 0, 2);
-    if let Some(required) = required {
-        *body.part() += &Required::of(required).text(&|kind| mark(kind, required, result, grounds));
+    if let Some((required, marks)) = required {
+        *body.part() += &Required::of(required).text(&|kind| marks.get(kind));
     }
     // Below a pass, a counterexample would look like a contradiction.
     let is_allowed = result.headline.mark == Mark::Holds && !result.violations.is_empty();
@@ -136,33 +136,6 @@ pub fn run_screen(
         *screen.part() += &super::downtime::table(costs, durability.lost_writes);
     }
     screen
-}
-
-/// A run only begins if its settings meet the requirements. So they hold if the run confirms its guarantee.
-fn mark(
-    kind: Requirement,
-    required: &Requirements,
-    result: &Judged,
-    grounds: Option<&Grounds>,
-) -> Mark {
-    let is_violated = match kind {
-        Requirement::Consistency => required.condition.is_some_and(|condition| {
-            let mut rows =
-                result.hierarchy.rows.iter().filter(|row| row.verdict() == Verdict::Invalid);
-            result.judgement == Judgement::Broken
-                && required.model() == Some(RequiredModel::Condition(condition))
-                && rows.any(|row| condition.consistencies().contains(&row.consistency))
-        }),
-        Requirement::Durability => {
-            grounds.is_some_and(|grounds| grounds.durability.lost_writes > 0)
-        }
-        _ => false,
-    };
-    match result.headline.mark {
-        _ if is_violated => Mark::Violated,
-        Mark::Holds => Mark::Holds,
-        Mark::Violated | Mark::Inconclusive => Mark::Inconclusive,
-    }
 }
 
 /// The guarantee, and how to get a stronger one.

@@ -204,7 +204,10 @@ impl Row {
             && super::is_counted(config)
             && config.system.is_none();
         let copies = usize::from(if is_counted { config.w } else { config.n / 2 + 1 });
-        let is_durable = copies > 1 && !self.loses_writes() && condition > Condition::WrittenValues;
+        let is_durable = copies > 1
+            && condition > Condition::WrittenValues
+            && !self.loses_writes()
+            && !self.workload.durability().may_lose_writes();
         let failures = self.failures();
         let survived = usize::from(failures);
         let mut availability = vec![(

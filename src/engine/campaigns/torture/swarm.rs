@@ -15,6 +15,7 @@ use crate::model::protocol::NodeId;
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{MILLISECOND, Nanos};
 use crate::workloads::{Expectation, RunSpec, Schedule};
+use crate::worlds::sim::NetworkSettings;
 
 /// Time allowed for recovery once delayed messages have arrived, in client timeouts.
 const RECOVERY_TIMEOUTS: u64 = 40;
@@ -49,7 +50,8 @@ pub(crate) fn draw(workload: &RunSpec, seed: Seed, ops: u64, search: Search) -> 
     if search == Search::Guided {
         draw_permanent_faults(&mut drawn, &mut rng);
     }
-    let late = u64::from(SLOWNESS_MOST) * drawn.sim.network.latency.longest();
+    let longest = latencies(&drawn.sim.network).map(Latency::longest).max().unwrap_or(0);
+    let late = u64::from(SLOWNESS_MOST) * longest;
     let recovery = RECOVERY_TIMEOUTS * drawn.sim.timeout + late;
     drawn.clients.recovery.get_or_insert(recovery);
     drawn
@@ -97,9 +99,7 @@ fn draw_world(workload: &mut RunSpec, rng: &mut Rng) {
     sim.sync_latency = draw_latency(sim.sync_latency, limit, rng);
     let network = &mut sim.network;
     network.latency = draw_latency(network.latency, limit, rng);
-    // Without reordering, each message is as slow as the slowest one before it: with a long tail, clients time out.
-    let has_tail = !matches!(network.latency, Latency::Constant(_) | Latency::Uniform(..));
-    network.reordering = rng.random_ratio(3, 4) || has_tail;
+    network.reordering = rng.random_ratio(3, 4);
     let mut share = |base: f64| match rng.random_range(0..4_u32) {
         0 => rng.random_range(1..=100_u32).into(),
         1 => 0.0,
@@ -108,6 +108,17 @@ fn draw_world(workload: &mut RunSpec, rng: &mut Rng) {
     network.loss = share(network.loss) / 1000.0;
     network.duplication = share(network.duplication) / 1000.0;
     draw_distance(workload, limit, rng);
+    // Without reordering, each message is as slow as the slowest one before it: with a long tail, clients time out.
+    let has_tail = |latency| !matches!(latency, Latency::Constant(_) | Latency::Uniform(..));
+    let network = &mut workload.sim.network;
+    if latencies(network).any(has_tail) {
+        network.reordering = true;
+    }
+}
+
+/// The latencies of all links, within and between data centres.
+fn latencies(network: &NetworkSettings) -> impl Iterator<Item = Latency> {
+    network.links.iter().map(|(.., latency)| *latency).chain([network.latency])
 }
 
 /// Draws one latency for all links between data centres.
@@ -195,8 +206,8 @@ pub(super) fn possible(workload: &RunSpec) -> Vec<FaultSchedule> {
         let within = data_centre_guarantees(&workload.config, hazards);
         let within: Vec<_> = within.iter().map(|one| one.condition).collect();
         // Clock skew may leave the consistency as it is, and still lose writes.
-        let loses = workload.expect == Expectation::DURABLE
-            && (hazards.wiped || workload.config.loses_to_clocks(hazards.clock_skew));
+        let loses =
+            workload.expect == Expectation::DURABLE && workload.may_lose_writes_under(hazards);
         (promise(&workload.config, hazards).condition, within, loses)
     };
     let hazards = workload.hazards();
@@ -236,6 +247,23 @@ mod tests {
 
     use super::*;
     use crate::workloads::File;
+
+    #[test]
+    fn no_link_keeps_its_order_with_a_long_tail() {
+        let text = "[cluster]\nprotocol = \"raft\"\ndata_centres = { a = 1, b = 1, c = 1 }";
+        let file = File::parse(Path::new("apart.toml"), text).expect("it is TOML");
+        let base = file.to_simulated_spec().expect("it is possible");
+        let networks =
+            (0..1000).map(|seed| draw(&base, Seed(seed), 100, Search::Random).sim.network);
+        let ordered: Vec<_> = networks.filter(|network| !network.reordering).collect();
+        assert!(ordered.len() > 10, "only {} keep the order", ordered.len());
+        for network in ordered {
+            assert!(!network.links.is_empty());
+            for (.., latency) in network.links {
+                assert!(latency.longest() <= 2 * latency.middle(), "{latency:?}");
+            }
+        }
+    }
 
     /// Findings that cannot be shrunk are saved as workloads.
     #[test]

@@ -83,6 +83,12 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         }
         Some(survived)
     },
+    // The query of a write must find every completed write.
+    orders_writes: |config, _| {
+        let has_honest_quorums = config.byzantine == 0 && config.contact != Contact::LiveMajority;
+        let meet = if queries_read_quorum(config) { reads_meet_writes } else { writes_meet_writes };
+        has_honest_quorums && meet(config)
+    },
     weaknesses: |config| Weaknesses {
         queries: !queries_read_quorum(config),
         ..usual_weaknesses(config)

@@ -749,6 +749,8 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         clocks: config.own.caspaxos.plain_writes,
         ..usual_weaknesses(config)
     },
+    // Plain writes have timestamps. Other writes are only ordered if their quorums intersect.
+    orders_writes: |config, _| config.own.caspaxos.plain_writes,
     ..ProtocolInfo::register(|config, _| promise(config))
 };
 

@@ -189,6 +189,7 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         &[LAST_ANSWER_WINS, RESETS_COUNTER],
         MUTANTS,
     ],
+    orders_writes: |_, _| true,
     ..ProtocolInfo::register(promise)
 };
 

@@ -192,6 +192,11 @@ pub(super) trait Machine: Clone + Debug + Eq + Hash + 'static {
         None
     }
 
+    /// The values of a register at this replica, if concurrent ones are kept side by side; otherwise none.
+    fn siblings(&self, _key: Key) -> Vec<Value> {
+        Vec::new()
+    }
+
     /// The role and the log of this node, if the protocol has a leader. It guides faults, never verdicts.
     fn log_status(&self) -> Option<LogStatus> {
         None

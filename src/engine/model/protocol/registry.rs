@@ -184,6 +184,11 @@ macro_rules! protocols {
                 match &self.state { $(State::$name(running) => running.holds(key).filter(|value| *value != super::TOMBSTONE),)* }
             }
 
+            /// The values of a register at this replica, if concurrent ones are kept side by side; otherwise none.
+            pub(crate) fn siblings(&self, key: Key) -> Vec<Value> {
+                match &self.state { $(State::$name(running) => running.machine.siblings(key),)* }
+            }
+
             /// Learns that a repair or a compaction has replaced the record of a register on its disk.
             pub(crate) fn overwrite(&mut self, key: Key, record: Record) {
                 match (&mut self.state, record) {
@@ -260,6 +265,9 @@ pub struct ProtocolInfo {
     pub(super) copies: fn(&Configuration) -> Option<u16>,
     /// Whether acknowledged writes survive a failover, provided that no disk loses data; `None` if there is no leader.
     pub(super) keeps_acknowledged: fn(&Configuration) -> Option<bool>,
+    /// Whether no write is outranked by one that was acknowledged before it began, provided that clocks agree. It only
+    /// matters for a configuration that allows stale reads.
+    pub(super) orders_writes: fn(&Configuration, Hazards) -> bool,
     /// The numbers N, R and W of the quorums that operations wait for; `None` if there are no such quorums.
     pub(super) sizes: fn(&Configuration) -> Option<[u16; 3]>,
     /// Which misconceptions about quorums apply.
@@ -291,6 +299,7 @@ impl ProtocolInfo {
             survived: promise::quorums_survive,
             copies: promise::copies_in_quorums,
             keeps_acknowledged: |_| None,
+            orders_writes: |_, _| false,
             sizes: |config| Some([config.n, config.r, config.w]),
             weaknesses: promise::usual_weaknesses,
         }
@@ -305,6 +314,7 @@ impl ProtocolInfo {
             shared: &[Setting::READS],
             survived: |config| Some(promise::majorities_survive(config)),
             copies: |config| Some(config.majority()),
+            orders_writes: |_, _| true,
             sizes: |_| None,
             ..Self::register(promise)
         }

@@ -30,6 +30,11 @@ pub(super) trait RegisterState:
         None
     }
 
+    /// The values, if concurrent ones are kept side by side; otherwise none.
+    fn siblings(&self) -> Vec<Value> {
+        Vec::new()
+    }
+
     /// The same without the value, as a witness keeps it.
     #[must_use]
     fn without_value(&self) -> Self {

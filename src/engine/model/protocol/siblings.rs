@@ -2,7 +2,7 @@
 //! are kept as siblings.
 //!
 //! A write replaces the siblings that its coordinator has read first. A read returns the last sibling, like
-//! applications that expect a single value.
+//! applications that expect a single value. The others are not lost, so the judge asks the replicas for them.
 
 use std::collections::BTreeMap;
 
@@ -10,16 +10,31 @@ use serde::{Deserialize, Serialize};
 
 use super::prelude::*;
 
-/// The number of known writes of each writer.
-type Clock = BTreeMap<u32, u64>;
+/// For each source of writes, the number of the latest one that is known.
+type Clock = BTreeMap<u64, u32>;
+
+/// The name of a write. It replaces all writes of its source with a lower number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(super) struct Dot {
+    source: u64,
+    number: u32,
+}
+
+impl Dot {
+    /// The requests of a client that share the upper half of their id are numbered in order by the lower half.
+    fn of_request(writer: u32, RequestId(id): RequestId) -> Self {
+        Self { source: u64::from(writer) << 32 | id >> 32, number: id as u32 }
+    }
+}
 
 /// A value and the write that it comes from.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 struct Sibling {
-    /// The number of the write among those of its writer.
-    count: u64,
+    /// One more than the writes of its writer that the write has found.
+    count: u32,
     writer: u32,
     value: Value,
+    dot: Dot,
 }
 
 /// The content of a register: concurrent values, and all known writes (a dotted version vector set: Preguiça et al.,
@@ -27,20 +42,29 @@ struct Sibling {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub(super) struct Siblings {
     known: Clock,
+    /// The highest count of each writer. Counts only decide which sibling is the last.
+    counts: Clock,
     values: Vec<Sibling>,
 }
 
+fn advance(clock: &mut Clock, source: u64, number: u32) {
+    let known = clock.entry(source).or_default();
+    *known = (*known).max(number);
+}
+
 impl Siblings {
-    fn knows(&self, sibling: &Sibling) -> bool {
-        self.known.get(&sibling.writer).is_some_and(|count| *count >= sibling.count)
+    fn knows(&self, Sibling { dot, .. }: &Sibling) -> bool {
+        self.known.get(&dot.source).is_some_and(|number| *number >= dot.number)
     }
 
-    /// A new write, which replaces all values of `replaced`.
-    fn write(replaced: &Self, writer: u32, value: Value) -> Self {
-        let count = replaced.known.get(&writer).copied().unwrap_or(0) + 1;
-        let mut known = replaced.known.clone();
-        known.insert(writer, count);
-        Self { known, values: vec![Sibling { count, writer, value }] }
+    /// A new write, which replaces all values of `replaced`. Without a `dot`, its count names it.
+    fn write(replaced: &Self, writer: u32, value: Value, dot: Option<Dot>) -> Self {
+        let count = replaced.counts.get(&writer.into()).copied().unwrap_or(0) + 1;
+        let dot = dot.unwrap_or(Dot { source: writer.into(), number: count });
+        let (mut known, mut counts) = (replaced.known.clone(), replaced.counts.clone());
+        advance(&mut known, dot.source, dot.number);
+        advance(&mut counts, writer.into(), count);
+        Self { known, counts, values: vec![Sibling { count, writer, value, dot }] }
     }
 
     /// The value for applications that expect only one.
@@ -57,15 +81,21 @@ impl RegisterState for Siblings {
         let mut values: Vec<Sibling> = mine.chain(theirs).cloned().collect();
         values.sort_unstable();
         self.values = values;
-        for (writer, count) in &other.known {
-            let known = self.known.entry(*writer).or_default();
-            *known = (*known).max(*count);
+        for (source, number) in &other.known {
+            advance(&mut self.known, *source, *number);
+        }
+        for (writer, count) in &other.counts {
+            advance(&mut self.counts, *writer, *count);
         }
         other.clone()
     }
 
     fn covers(&self, other: &Self) -> bool {
-        other.known.iter().all(|(writer, count)| self.known.get(writer) >= Some(count))
+        other.known.iter().all(|(source, number)| self.known.get(source) >= Some(number))
+    }
+
+    fn siblings(&self) -> Vec<Value> {
+        self.values.iter().map(|sibling| sibling.value).collect()
     }
 }
 
@@ -79,6 +109,7 @@ pub(super) enum Goal {
     Write {
         writer: u32,
         value: Value,
+        dot: Option<Dot>,
     },
     Stored,
 }
@@ -96,7 +127,17 @@ impl Phased for DynamoSiblings {
     }
 
     fn write(&mut self, _: Nanos, writer: u32, value: Value) -> (Goal, Phase<Siblings>) {
-        (Goal::Write { writer, value }, Phase::Query)
+        (Goal::Write { writer, value, dot: None }, Phase::Query)
+    }
+
+    /// A write that misses the previous one of its writer gets the same count. If counts named both, each would seem
+    /// to have replaced the other, and replicas would drop both.
+    fn identify(config: &Configuration, goal: &mut Goal, id: RequestId) {
+        if let Goal::Write { writer, dot, .. } = goal
+            && !reads_meet_writes(config)
+        {
+            *dot = Some(Dot::of_request(*writer, id));
+        }
     }
 
     fn go_on(
@@ -114,9 +155,9 @@ impl Phased for DynamoSiblings {
                     Next::Reply(reply)
                 }
             }
-            Goal::Write { writer, value } if config.is_read_quorum(gathered.nodes) => {
+            Goal::Write { writer, value, dot } if config.is_read_quorum(gathered.nodes) => {
                 *goal = Goal::Stored;
-                Next::Phase(Phase::Store(Siblings::write(&gathered.merged, writer, value)))
+                Next::Phase(Phase::Store(Siblings::write(&gathered.merged, writer, value, dot)))
             }
             Goal::Stored if config.is_write_quorum(gathered.nodes) => {
                 Next::Reply(ClientReply::Written)
@@ -136,6 +177,7 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         Some(Survived { reads, writes: writes.min(reads) })
     },
     weaknesses: |config| Weaknesses { no_write_back: true, ..usual_weaknesses(config) },
+    orders_writes: |_, _| true,
     ..ProtocolInfo::register(promise)
 };
 

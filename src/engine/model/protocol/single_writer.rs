@@ -36,6 +36,7 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
     single_writer: true,
     mutants: &[mutant::DURABILITY, mutant::REPLICAS, mutant::MERGES, versioned::MUTANTS, MUTANTS],
     weaknesses: |config| Weaknesses { queries: false, ..usual_weaknesses(config) },
+    orders_writes: |_, hazards| !hazards.many_writers,
     ..ProtocolInfo::register(promise)
 };
 

@@ -426,6 +426,7 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         queries: false,
         ..usual_weaknesses(config)
     },
+    orders_writes: |_, _| true,
     ..ProtocolInfo::register(promise)
 };
 

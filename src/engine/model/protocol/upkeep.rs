@@ -184,7 +184,8 @@ impl Configuration {
         }
         match self.timestamps() {
             Timestamps::Server | Timestamps::Hosts => {
-                has_skew && matches!(self.protocol, Protocol::Lww | Protocol::Sloppy)
+                has_skew
+                    && matches!(self.protocol, Protocol::Lww | Protocol::Sloppy | Protocol::Crdt)
             }
             Timestamps::Client => false,
             Timestamps::Seconds => true,

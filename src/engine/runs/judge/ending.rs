@@ -2,7 +2,7 @@
 //!
 //! A read that misses a write proves little, since its replica may lag. A write is only lost if the run was not cut
 //! short, and the final reads through every node miss it. Where clients can tell, these nodes must also return a write
-//! that began later.
+//! that began later. A value that a replica keeps as a sibling is not lost, although a read may return another one.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -87,12 +87,23 @@ struct Round {
     wavering: Vec<NodeSet>,
     /// By the name of a register, the nodes that said that another shard has it.
     of_other_shards: BTreeMap<String, NodeSet>,
+    /// By the name of a register, the siblings that its replicas keep; `None` if reads may hide some that are not known.
+    siblings: Option<BTreeMap<String, Vec<i64>>>,
     /// Whether its reads are late enough to prove a loss at all.
     is_late: bool,
     /// Whether a loss also needs a later write that the nodes return.
     needs_later_write: bool,
     /// How the evidence of a loss begins.
     when: String,
+}
+
+impl Round {
+    /// The values that replicas keep as siblings in a register.
+    fn siblings_of(&self, history: &History, key: &KeyHistory) -> Vec<ValueId> {
+        let kept = self.siblings.as_ref().and_then(|all| all.get(&name_of(key)));
+        let values = kept.into_iter().flatten();
+        values.filter_map(|value| history.values.find(&Value::Int(*value))).collect()
+    }
 }
 
 fn name_of(key: &KeyHistory) -> String {
@@ -182,6 +193,7 @@ impl Ending {
             reads: all.last().cloned().unwrap_or_default(),
             wavering: Vec::new(),
             of_other_shards: BTreeMap::new(),
+            siblings: Some(history.keys.iter().map(name_of).zip(after.siblings).collect()),
             is_late: after.has_caught_up,
             needs_later_write: false,
             when: "After the script, all nodes were started and all messages delivered".to_owned(),
@@ -221,7 +233,11 @@ impl Ending {
                     let refusing = || round.of_other_shards.get(&name_of(key));
                     reads.contains_key(&node) || refusing().is_some_and(|all| all.contains(node))
                 });
-                let mut missed = writes.missed_by(reads.values().copied());
+                let mut found: Vec<ValueId> = reads.values().copied().collect();
+                if !found.is_empty() {
+                    found.extend(round.siblings_of(history, key));
+                }
+                let mut missed = writes.missed_by(found);
                 let later = during(&key.ops, &(round.from..u32::MAX));
                 let is_missed = !missed.is_empty();
                 retain_unseen(&mut missed, later);
@@ -235,6 +251,7 @@ impl Ending {
                 let is_lost = !missed.is_empty()
                     && can_prove
                     && round.is_late
+                    && (round.siblings.is_some() || is_empty || any_read_suffices)
                     && (is_by_all || any_read_suffices);
                 if is_lost {
                     self.add_loss(workload, history, (key, reads), &missed, round);
@@ -506,6 +523,11 @@ fn rounds(workload: &RunSpec, run: &Run) -> Vec<Round> {
             from: positions.start,
             wavering: of_real.map(wavering).collect(),
             of_other_shards: of_other_shards.get(number - 1).cloned().unwrap_or_default(),
+            siblings: if workload.reads_pick_a_sibling() {
+                run.timing.service.store.stored_siblings.get(number - 1).cloned()
+            } else {
+                Some(BTreeMap::new())
+            },
             reads,
             // A simulated cluster may have no leader yet before the check of its recovery.
             is_late: has_all_nodes && (is_thorough || !waits_at_the_end || number == all.len()),

@@ -15,7 +15,7 @@ use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
 use crate::runs::run::Recovery;
 use crate::support::time::show_duration;
-use crate::workloads::{DurabilityPromise, Expectation, RunSpec, Symptoms};
+use crate::workloads::{Expectation, RunSpec, Symptoms};
 
 /// What the headline of a run follows from.
 #[derive(Debug, Clone)]
@@ -123,7 +123,7 @@ impl Findings<'_> {
     /// to lose the latest writes explains that, and it does not take all the data of a real store.
     fn has_emptied_registers(&self, workload: &RunSpec, condition: Condition) -> bool {
         let (ending, test) = (&self.end.ending, workload.durability());
-        let is_unexplained = test.promise == DurabilityPromise::Unstated
+        let is_unexplained = !test.may_empty_registers
             && (!workload.target.is_database() || workload.has_declared_guarantee());
         self.expect.is_of_guarantee()
             && !test.is_required()

@@ -1,13 +1,17 @@
-//! The headlines that follow from theory alone: that of a gate, and that of a test which need not begin.
+//! The marks of requirements, and the headlines that follow from them: that of a gate, that of a test which need not
+//! begin, and that of a run which has missed one.
 
-use super::{Headline, Mark};
+use quorate_checker::Verdict;
+
+use super::{DurabilityResult, Grounds, Headline, Judged, Judgement, Mark};
 use crate::cluster::{Deployment, Unknown};
 use crate::explain::{
     Answers, Asked, Conclusion, Outcome, Question, Requirement, Requirements, Review, Severity,
     Unmet,
 };
+use crate::guarantee::{Cause, RequiredModel};
 use crate::support::wording::counted;
-use crate::workloads::RunSpec;
+use crate::workloads::{DurabilityPromise, RunSpec};
 
 /// A headline states so many assumptions.
 const STATED_MAX: usize = 3;
@@ -41,7 +45,7 @@ pub fn headline(conclusion: &Conclusion) -> Headline {
     }
 }
 
-/// The result of a gate for each requirement.
+/// The result of a gate or a run for each requirement.
 #[derive(Debug, Clone, Default)]
 pub struct Marks {
     missed: Vec<Requirement>,
@@ -70,6 +74,38 @@ impl Marks {
                 && review.now().is_whole()
                 && !conclusion.has_open_facts,
         }
+    }
+
+    /// After a run. It only begins if its settings meet the requirements, so they hold if it confirms its guarantee.
+    pub(crate) fn of_run(required: &Requirements, judged: &Judged, grounds: &Grounds) -> Self {
+        let mut missed = Vec::new();
+        if let Some(RequiredModel::Condition(condition)) = required.model()
+            && judged.judgement == Judgement::Broken
+            && judged.hierarchy.rows.iter().any(|row| {
+                row.verdict() == Verdict::Invalid
+                    && condition.consistencies().contains(&row.consistency)
+            })
+        {
+            missed.push(Requirement::Consistency);
+        }
+        // If the settings allow a loss, that is only for other clients than the requirement is about.
+        let DurabilityResult { promise, lost_writes, .. } = grounds.durability;
+        if required.durability && lost_writes > 0 && promise != DurabilityPromise::NotGuaranteed {
+            missed.push(Requirement::Durability);
+        }
+        let has_passed = missed.is_empty() && judged.headline.mark == Mark::Holds;
+        Self { missed, has_passed, is_rest_known: false }
+    }
+
+    /// The headline of a test with these marks. A missed requirement fails it, whatever its workload expects.
+    pub(crate) fn decide(&self, headline: Headline) -> Headline {
+        let what = match self.missed.first() {
+            Some(_) if headline.exit_code() == 1 => return headline,
+            None => return headline,
+            Some(Requirement::Durability) => "acknowledged writes were lost",
+            Some(_) => "the required consistency was violated",
+        };
+        Headline::violated(format!("Misses a requirement: {what}"), false)
     }
 
     pub fn get(&self, kind: Requirement) -> Mark {
@@ -130,6 +166,8 @@ impl Obstacle {
                 && local.finds[local.data_centre]
             {
                 tested.consistency.condition = local.condition;
+                // Only clients in other data centres could take a lower version.
+                tested.durability.retain(|(_, cause)| !matches!(cause, Cause::LowerVersion));
             }
         }
         let untested = required.unmet_by(&tested);

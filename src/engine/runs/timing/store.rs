@@ -31,6 +31,9 @@ pub struct StoreEvidence {
     pub(crate) remains: BTreeMap<Key, Remains>,
     /// For each round of final reads, and by the name of a key, the nodes that said that another shard has it.
     pub(crate) of_other_shards: Vec<BTreeMap<String, NodeSet>>,
+    /// For each round of final reads, and by the name of a key, the siblings that simulated replicas had after it. Empty
+    /// unless reads pick one of several, and the replicas could be looked into.
+    pub(crate) stored_siblings: Vec<BTreeMap<String, Vec<Value>>>,
     /// Whether Quorate relayed the links between the nodes, and no node ever used one.
     pub(crate) are_nodes_unconnected: bool,
     /// How long each step of the runbook took.

@@ -19,6 +19,8 @@ pub(crate) type Answers = Vec<Vec<(NodeId, Option<Value>)>>;
 pub(crate) struct ReadsAfterScript {
     /// The reads before each turn of timers, and last those after all of them.
     pub(crate) rounds: Vec<Answers>,
+    /// For each key, the values that its replicas keep as siblings in the end.
+    pub(crate) siblings: Vec<Vec<Value>>,
     /// Whether every node that answers has returned a new write, so that none lags any more.
     pub(crate) has_caught_up: bool,
 }
@@ -45,12 +47,21 @@ impl Scheduler {
             let shown = self.read_everywhere(new_key);
             rounds.push(keys.iter().map(|key| self.read_everywhere(*key)).collect());
             if is_written && !shown.is_empty() && shown.iter().all(|(_, value)| value.is_some()) {
-                return ReadsAfterScript { rounds, has_caught_up: true };
+                return ReadsAfterScript {
+                    rounds,
+                    siblings: self.siblings(keys),
+                    has_caught_up: true,
+                };
             }
             new_key = new_key.saturating_add(1);
             self.fire_timers(turn % n);
         }
-        ReadsAfterScript { rounds, has_caught_up: false }
+        ReadsAfterScript { rounds, siblings: self.siblings(keys), has_caught_up: false }
+    }
+
+    fn siblings(&self, keys: &[Key]) -> Vec<Vec<Value>> {
+        let nodes = || (0..self.node_count()).filter_map(|node| self.node(node));
+        keys.iter().map(|key| nodes().flat_map(|node| node.siblings(*key)).collect()).collect()
     }
 
     fn fire_timers(&mut self, node: NodeId) {

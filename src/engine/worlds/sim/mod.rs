@@ -37,8 +37,8 @@ use crate::model::client::{Operation, Response};
 use crate::model::latency::{Latency, Sampler};
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{
-    ClientGroup, ClientRequest, Configuration, Effect, Input, Message, NodeId, RequestId, Ring,
-    Timer,
+    ClientGroup, ClientRequest, Configuration, Effect, Input, Key, Message, NodeId, RequestId,
+    Ring, Timer, Value,
 };
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::Nanos;
@@ -581,6 +581,11 @@ impl World for Simulation {
                 return Some((self.now, completion));
             }
         }
+    }
+
+    fn stored_siblings(&self, key: Key) -> Option<Vec<Value>> {
+        let nodes = self.hosts.iter().filter_map(|host| host.node());
+        Some(nodes.flat_map(|node| node.siblings(key)).collect())
     }
 
     fn message_kinds(&self) -> &[&'static str] {

@@ -151,6 +151,10 @@ impl Measured {
 // A method that kept its default would make the run of a campaign differ from the same run alone.
 #[deny(clippy::missing_trait_methods)]
 impl World for Measured {
+    fn stored_siblings(&self, key: Key) -> Option<Vec<Value>> {
+        self.world.stored_siblings(key)
+    }
+
     fn set_group(&mut self, process: u32, group: crate::model::protocol::ClientGroup) {
         self.world.set_group(process, group);
     }

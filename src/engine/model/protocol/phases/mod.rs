@@ -34,6 +34,8 @@ pub(super) trait Phased: Clone + Debug + Eq + Hash + 'static {
     fn change(&mut self, _key: Key, _request: Request) -> Option<(Self::Goal, Phase<Self::State>)> {
         None
     }
+    /// Tells a new operation the id of its request.
+    fn identify(_config: &Configuration, _goal: &mut Self::Goal, _id: RequestId) {}
     /// The next step after another answer.
     fn go_on(
         &mut self,
@@ -199,10 +201,11 @@ impl<P: Phased> Machine for Phases<P> {
             // Compare-and-set requires consensus, which registers cannot provide.
             other => self.protocol.change(request.key, other),
         };
-        let Some((goal, phase)) = first else {
+        let Some((mut goal, phase)) = first else {
             cx.reply(request.id, ClientReply::Unavailable);
             return;
         };
+        P::identify(cx.config(), &mut goal, request.id);
         let (slot, found) = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             (self.slots.len() as u32 - 1, Vec::new())
@@ -310,6 +313,10 @@ impl<P: Phased> Machine for Phases<P> {
 
     fn holds(&self, key: Key) -> Option<Value> {
         self.registers.get(key).value()
+    }
+
+    fn siblings(&self, key: Key) -> Vec<Value> {
+        self.registers.get(key).siblings()
     }
 
     fn kind(message: &Self::Message) -> &'static str {

@@ -1,5 +1,6 @@
 //! How many node failures operations survive.
 
+use super::Hazards;
 use crate::model::protocol::{Configuration, Contact, Protocol, Reads, Retries};
 use crate::model::quorum::{ReadWriteSystem, Rule};
 
@@ -43,6 +44,11 @@ pub fn survived_for_good(config: &Configuration) -> u16 {
 /// leader.
 pub fn keeps_acknowledged(config: &Configuration) -> Option<bool> {
     (config.protocol.facts().keeps_acknowledged)(config)
+}
+
+/// Whether no write is outranked by one that was acknowledged before it began, provided that clocks agree.
+pub(crate) fn orders_writes(config: &Configuration, hazards: Hazards) -> bool {
+    (config.protocol.facts().orders_writes)(config, hazards)
 }
 
 /// The number of replicas that are sure to have an acknowledged write; `None` if there are too many quorums to compute

@@ -11,6 +11,8 @@ pub use failures::{Survived, copies, keeps_acknowledged, survived, survived_for_
 pub use theory::{Condition, Hazards, Promise, QuorumCondition, promise};
 pub use weaknesses::weaknesses;
 
+pub(crate) use failures::orders_writes;
+
 pub(super) use failures::{copies_in_quorums, majorities_survive, quorums_survive};
 pub(super) use quorums::{
     by_highest_version, count_versions, eventually, missed_reads, missed_writes, reads_repeat,

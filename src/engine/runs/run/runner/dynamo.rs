@@ -38,6 +38,16 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         });
     }
 
+    /// After a round of final reads, notes the siblings that they could not return.
+    pub(super) fn note_stored_siblings(&mut self) {
+        if !self.workload.reads_pick_a_sibling() {
+            return;
+        }
+        let of_key = |key: &Key| Some((key.to_string(), self.world.stored_siblings(*key)?));
+        let all: Option<_> = self.keys.iter().map(of_key).collect();
+        self.timing.service.store.stored_siblings.extend(all);
+    }
+
     /// `settled` is the position from which replicas must have converged, if there is one.
     pub(super) fn check_siblings(&self, settled: Option<u32>) -> Option<Verdict> {
         // A write in flight has yet to say what it replaces.

@@ -129,6 +129,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                 self.audit.were_reads_wrong |= is_last && differs;
                 self.timing.service.final_rounds.push(from..self.recorder.position());
                 self.timing.service.store.of_other_shards.push(reading.of_other_shards());
+                self.note_stored_siblings();
                 self.note_lag(&self.missing(&reading));
                 self.note_remains(&reading);
                 return Ok(());
