@@ -20,6 +20,7 @@ mod corpus;
 mod damaged;
 mod data_centres;
 mod deployments;
+mod durability;
 #[cfg(unix)]
 mod earlier_behaviour;
 #[cfg(unix)]

@@ -6,19 +6,18 @@ use serde_json::Value;
 use crate::program::quorate;
 use crate::size::{all_or_each, full_or};
 
-/// The options for the settings that `recommend` puts first. It requires linearizability and durability, and otherwise
-/// prefers what comes nearest.
-fn strongest_settings(cluster: &str) -> String {
-    let (_, answer) = quorate(&format!("recommend {cluster} --failures 0 --rounds 1"));
+/// The options for the settings that `recommend` puts first. It asks for linearizability, durability and one failed node,
+/// and otherwise prefers the strongest guarantee.
+fn strongest_settings(cluster: &str) -> Vec<String> {
+    let (_, answer) = quorate(&format!("recommend {cluster} --rounds 1"), &[]);
     let best = &answer["settings"][0];
     let words = best["arguments"].as_array().unwrap_or_else(|| panic!("{cluster}: {answer}"));
-    let mut words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
+    let mut words: Vec<String> = words.iter().filter_map(Value::as_str).map(String::from).collect();
     // Any requirement includes durability, which the campaign then tests, too.
-    let unmet = best["unmet"].as_array().expect("a list");
-    if unmet.iter().all(|requirement| requirement == "consistency") {
-        words.push("--failures 0");
+    if !best["unmet"].as_array().expect("a list").contains(&"durability".into()) {
+        words.push("--failures=0".into());
     }
-    words.join(" ")
+    words
 }
 
 fn every_database_passes(replicas: &str, first: usize) {
@@ -30,9 +29,10 @@ fn every_database_passes(replicas: &str, first: usize) {
     let mut failures = Vec::new();
     for name in all_or_each(names, 7) {
         let settings = strongest_settings(&format!("{name} --rf {replicas}"));
-        let command = format!("torture {name} {settings} --runs {runs} --seed 1 --jobs 1");
-        let (code, result) = quorate(&command);
-        let line = format!("quorate {command}: {}", result["headline"]["text"]);
+        let command = format!("torture {name} --runs {runs} --seed 1 --jobs 1");
+        let (code, result) = quorate(&command, &settings);
+        let headline = &result["headline"]["text"];
+        let line = format!("quorate {command} {}: {code} {headline}", settings.join(" "));
         println!("{line}");
         if code != 0 {
             failures.push(line);

@@ -155,3 +155,31 @@ fn a_guarantee_forbids_everything_that_one_which_it_implies_forbids() {
         assert_eq!(implies, stronger <= WrittenValues, "{stronger:?}");
     }
 }
+
+/// Three writes in a row, each by one of two clients through any node, and none finds those through other nodes.
+#[test]
+fn writes_that_miss_each_other_are_lost_with_counters_but_survive_as_siblings() {
+    let mut losses_with_counters = 0;
+    for choice in 0..6_usize.pow(3) {
+        let mut script = String::new();
+        for value in 1..=3 {
+            let own = choice / 6_usize.pow(value - 1) % 6;
+            let (client, node) = (["a", "b"][own % 2], own / 2 + 1);
+            script += &format!("{client}: write {value} at n{node}\nsettle n{node}\n");
+        }
+        let result = |protocol: &str| {
+            let cluster = format!("protocol = \"{protocol}\"\nnodes = 4\nr = 1\nw = 1");
+            judged(
+                &resolved(&format!(
+                    "script = '''\n{script}r: read at n4\n'''\n[cluster]\n{cluster}"
+                )),
+                0,
+            )
+        };
+        let with_siblings = result("siblings");
+        assert_eq!(with_siblings.violations.len(), 1, "the read is stale: {script}");
+        assert!(!has_loss(&with_siblings), "{script}");
+        losses_with_counters += usize::from(has_loss(&result("abd")));
+    }
+    assert!(losses_with_counters > 0);
+}

@@ -83,7 +83,7 @@ impl Model {
 
 /// Why `explain` does not say that acknowledged writes survive; `None` if it does.
 fn objection(options: &str) -> Option<String> {
-    let (code, answer) = quorate(&format!("explain {options} --failures 0"));
+    let (code, answer) = quorate(&format!("explain {options} --failures 0"), &[]);
     let unmet = answer["unmet"].as_array().unwrap_or_else(|| panic!("{options}: {answer}"));
     assert_eq!(code, i32::from(!unmet.is_empty()), "{options}: {answer}");
     let missed = unmet.iter().find(|missed| missed["requirement"] == "durability")?;
@@ -117,7 +117,8 @@ fn a_run_guarantees_what_explain_does_and_nothing_that_can_lose_a_write() {
     let mut model = Model::default();
     let cases = cases().into_iter().filter(|case| case.register.n > 1 && !case.register.has_wipes);
     for Case { options, register } in all_or_each(cases.collect(), 97) {
-        let (_, result) = quorate(&format!("run {options} --ops 1 --keys 1 --clients 2 --seed 1"));
+        let (_, result) =
+            quorate(&format!("run {options} --ops 1 --keys 1 --clients 2 --seed 1"), &[]);
         let is_guaranteed = match result["durability"]["promise"].as_str() {
             Some("guaranteed") => true,
             Some("not-guaranteed") => false,

@@ -54,7 +54,8 @@ pub(crate) fn orders_writes(config: &Configuration, hazards: Hazards) -> bool {
 /// The number of replicas that are sure to have an acknowledged write; `None` if there are too many quorums to compute
 /// this.
 pub fn copies(config: &Configuration) -> Option<u16> {
-    if config.retries() == Retries::Lower {
+    // Both settle for a single replica if no other answers.
+    if config.retries() == Retries::Lower || config.contact == Contact::LiveMajority {
         return Some(1);
     }
     (config.protocol.facts().copies)(config)
