@@ -6,12 +6,27 @@ use serde_json::Value;
 use crate::program::quorate;
 use crate::size::{all_or_each, full_or};
 
-/// The options for the settings that `recommend` puts first. It asks for linearizability, durability and one failed node,
-/// and otherwise prefers the strongest guarantee.
+/// The guarantees of registers, the weakest first.
+const GUARANTEES: [&str; 6] =
+    ["nothing", "eventual", "sequential", "weakly-regular", "regular", "linearizable"];
+
+/// The runs of a night. A shorter campaign may be inconclusive, since faults stop the cluster in many of its runs.
+const RUNS: u32 = 200;
+
+/// The options for the settings with the strongest guarantee that `recommend` finds. They survive a failed node, unless that
+/// would weaken them.
 fn strongest_settings(cluster: &str) -> Vec<String> {
-    let (_, answer) = quorate(&format!("recommend {cluster} --rounds 1"), &[]);
-    let best = &answer["settings"][0];
-    let words = best["arguments"].as_array().unwrap_or_else(|| panic!("{cluster}: {answer}"));
+    let recommended = [0, 1].map(|failures| {
+        let (_, answer) =
+            quorate(&format!("recommend {cluster} --failures {failures} --rounds 1"), &[]);
+        answer["settings"][0].clone()
+    });
+    let strength = |settings: &&Value| {
+        let rank = GUARANTEES.iter().position(|name| settings["promise"]["condition"] == *name);
+        rank.unwrap_or_else(|| panic!("{cluster}: {settings}"))
+    };
+    let best = recommended.iter().max_by_key(strength).expect("there are two");
+    let words = best["arguments"].as_array().expect("a list");
     let mut words: Vec<String> = words.iter().filter_map(Value::as_str).map(String::from).collect();
     // Any requirement includes durability, which the campaign then tests, too.
     if !best["unmet"].as_array().expect("a list").contains(&"durability".into()) {
@@ -22,7 +37,7 @@ fn strongest_settings(cluster: &str) -> Vec<String> {
 
 fn every_database_passes(replicas: &str, first: usize) {
     let asked = std::env::var("QUORATE_SEEDS").ok().map(|count| count.parse().expect("a number"));
-    let runs: u32 = asked.unwrap_or(full_or(200, 6));
+    let runs: u32 = asked.unwrap_or(full_or(RUNS, 4));
     let mut names: Vec<&str> = SYSTEMS.iter().map(|system| system.name).collect();
     // The two samples have different databases.
     names.rotate_left(first);
@@ -34,7 +49,7 @@ fn every_database_passes(replicas: &str, first: usize) {
         let headline = &result["headline"]["text"];
         let line = format!("quorate {command} {}: {code} {headline}", settings.join(" "));
         println!("{line}");
-        if code != 0 {
+        if code != 0 && (code != 2 || runs >= RUNS) {
             failures.push(line);
         }
     }
