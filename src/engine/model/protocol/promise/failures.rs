@@ -1,5 +1,6 @@
 //! How many node failures operations survive.
 
+use super::Hazards;
 use crate::model::protocol::{Configuration, Contact, Protocol, Reads, Retries};
 use crate::model::quorum::{ReadWriteSystem, Rule};
 
@@ -45,10 +46,16 @@ pub fn keeps_acknowledged(config: &Configuration) -> Option<bool> {
     (config.protocol.facts().keeps_acknowledged)(config)
 }
 
+/// Whether no write is outranked by one that was acknowledged before it began, provided that clocks agree.
+pub(crate) fn orders_writes(config: &Configuration, hazards: Hazards) -> bool {
+    (config.protocol.facts().orders_writes)(config, hazards)
+}
+
 /// The number of replicas that are sure to have an acknowledged write; `None` if there are too many quorums to compute
 /// this.
 pub fn copies(config: &Configuration) -> Option<u16> {
-    if config.retries() == Retries::Lower {
+    // Both settle for a single replica if no other answers.
+    if config.retries() == Retries::Lower || config.contact == Contact::LiveMajority {
         return Some(1);
     }
     (config.protocol.facts().copies)(config)
