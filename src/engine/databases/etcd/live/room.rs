@@ -27,10 +27,10 @@ pub(super) fn footprint(volume: &Volume) -> u64 {
 }
 
 pub(super) fn gauge(server: Endpoint) -> Box<dyn Gauge> {
-    Box::new(Quota { server, http: None, quota: None })
+    Box::new(Space { server, http: None, quota: None })
 }
 
-struct Quota {
+struct Space {
     server: Endpoint,
     http: Option<Http>,
     /// From an earlier reading. It spares the member the rendering of all its metrics.
@@ -45,7 +45,7 @@ struct Sizes {
     in_use: u64,
 }
 
-impl Gauge for Quota {
+impl Gauge for Space {
     fn read(&mut self) -> Reading<'_> {
         Box::pin(async move {
             let mut http = match self.http.take() {
