@@ -85,7 +85,7 @@ pub(super) fn doctor(args: &DoctorArgs) -> Result<Exit> {
         }
         if let Some(home) = unmarked {
             let about = format!(
-                "The cluster has {home}, without the mark of a run. If that data is not yours, add --force to delete it."
+                "The cluster has {home}, without the mark of a run. If you are sure that it is Quorate's test data, add --force to delete it."
             );
             entry_at(&mut text, MARGIN, "kept", &about);
         }

@@ -57,7 +57,7 @@ impl FakeRedis {
             .contains(&(node, command.to_owned()))
     }
 
-    /// Sets further fields of INFO, such as `maxmemory:1000 used_memory:10`.
+    /// Sets further fields of INFO, which replace the usual ones, such as `maxmemory:1000 used_memory:10`.
     pub(crate) fn set_memory(&self, fields: &str) {
         fields.clone_into(&mut self.state.lock().expect("no thread has panicked").memory);
     }
@@ -98,6 +98,10 @@ impl FakeRedis {
         }
         match *words {
             ["SET" | "HSET" | "DEL", ..] if node > 0 => "-READONLY it is a replica\r\n".to_owned(),
+            ["HELLO", ..] if self.denied.contains(&"INFO") => {
+                let fields = ["server", "redis", "version", "7.2.0", "role", "master"];
+                format!("*{}\r\n{}", fields.len(), fields.map(bulk).concat())
+            }
             ["INFO", ..] => bulk(&self.info(node, memory)),
             ["GET" | "HGET", key, ref field @ ..] => {
                 values.get(&place(key, field)).map_or("$-1\r\n".to_owned(), |value| bulk(value))

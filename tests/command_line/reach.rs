@@ -107,3 +107,17 @@ fn registers_of_redis_are_strings_for_an_earlier_release_or_a_user_without_hashe
         assert!(cluster.is_empty(), "{compat} {denied:?}: test data is left");
     }
 }
+
+#[test]
+fn a_comparison_judges_durability_by_the_settings_that_the_cluster_has_reported() {
+    for append_only in [0, 1] {
+        let (shell, cluster) = (Shell::new(), FakeRedis::start(1, &[]));
+        cluster.set_memory(&format!("aof_enabled:{append_only}"));
+        let line =
+            format!("--connect redis://{} --read any --consistency eventual", cluster.address(0));
+        for command in ["explain", "compare --ops 100 --rounds 2"] {
+            let answer = shell.quorate(&format!("{command} {line} --may-lose-writes"));
+            assert_eq!(answer.code == Some(1), append_only == 0, "{answer:?}");
+        }
+    }
+}

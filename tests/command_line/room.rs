@@ -35,7 +35,11 @@ fn said(called: &Called) -> String {
 
 impl Cluster {
     fn with(memory: &str) -> Self {
-        let (shell, redis) = (Shell::new(), FakeRedis::start(1, &[]));
+        Self::denying(&[], memory)
+    }
+
+    fn denying(commands: &'static [&'static str], memory: &str) -> Self {
+        let (shell, redis) = (Shell::new(), FakeRedis::start(1, commands));
         redis.set_memory(memory);
         let clients = "[clients]\nmix = { read = 1, write = 1 }\ntimeout = \"20s\"\n";
         let system = format!("url = \"redis://{}\"\nread = \"any\"", redis.address(0));
@@ -68,7 +72,7 @@ fn no_command_writes_to_a_full_store() {
 
 #[test]
 fn a_dry_run_has_the_size_and_the_room_and_says_whether_the_load_is_refused() {
-    for command in &COMMANDS[..4] {
+    for command in &COMMANDS[..5] {
         for (used, room, is_refused) in [(0, "64 MiB free", false), (64 * MIB, "0 KiB free", true)]
         {
             let cluster = Cluster::with(&memory(64 * MIB, used, 0));
@@ -104,6 +108,15 @@ fn only_a_large_load_is_refused_if_the_room_is_unknown() {
     let text = said(&cluster.quorate("run w.toml --duration 1s --record-only").ends(0));
     assert!(text.contains("the free room of the cluster is unknown"), "{text}");
     assert!(cluster.has_written() && cluster.redis.is_empty());
+}
+
+#[test]
+fn a_store_that_may_evict_and_hides_its_room_only_gets_a_tiny_load() {
+    let cluster = Cluster::denying(&["INFO"], "");
+    let text = said(&cluster.quorate("compare w.toml --preload 2k --value-size 1k").ends(254));
+    assert!(text.contains("+info") && text.contains("may evict any key"), "{text}");
+    assert!(!cluster.has_written());
+    cluster.quorate("run w.toml --duration 1s --record-only").ends(0);
 }
 
 #[test]

@@ -20,6 +20,9 @@ pub(in crate::cli) struct MeasuringArgs {
     /// Measure the levels of a cluster that already runs, on test data that is removed afterwards.
     #[arg(long, value_name = "URL", conflicts_with_all = ["system", "measure", "nemesis", "deployment"])]
     connect: Option<String>,
+    /// With --connect: print what would be measured, and whether the load fits. It writes nothing.
+    #[arg(long, requires = "connect", conflicts_with = "json")]
+    dry_run: bool,
     #[command(flatten)]
     pub(in crate::cli) tls: TlsArgs,
     #[command(flatten)]
@@ -48,7 +51,7 @@ pub(in crate::cli) fn measure_levels(args: RecommendArgs) -> Result<Exit> {
         measuring,
         ..
     } = args;
-    let MeasuringArgs { connect, tls, allow_full, traffic, .. } = measuring;
+    let MeasuringArgs { connect, dry_run, tls, allow_full, traffic, .. } = measuring;
     for level in [&mut database.read, &mut database.write] {
         level.get_or_insert_with(|| "every".to_owned());
     }
@@ -59,6 +62,7 @@ pub(in crate::cli) fn measure_levels(args: RecommendArgs) -> Result<Exit> {
     compare(&CompareArgs {
         system: system.map(|name| crate::cli::vocabulary::real_name(&name).unwrap_or(name)),
         connect,
+        dry_run,
         tls,
         allow_full,
         database,

@@ -258,7 +258,8 @@ impl Row {
             clients_in: self.clients_in.as_ref().map(|zone| zone.name.clone()),
             ..Question::default()
         };
-        let config = self.workload.real().and_then(|real| real.terms(self.workload.config.n));
+        let config =
+            self.workload.real().and_then(|real| real.terms_as_discovered(self.workload.config.n));
         let deployment =
             config.and_then(|config| crate::explain::Options::from(&config).deployment().ok());
         deployment

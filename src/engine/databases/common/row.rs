@@ -103,6 +103,8 @@ pub struct System {
     /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
     /// settings of the database cannot describe such a cluster.
     pub(crate) started_with: fn(Modes, &ClusterSpec, u16) -> Option<Given>,
+    /// What a cluster that already runs has instead of those; `None` if they already follow from what it has reported.
+    pub(crate) found_with: fn(&View) -> Option<Given>,
     /// How many of a number of nodes that Quorate starts have a replica of the test data; `None` if the settings of the
     /// database do not describe how the data is placed.
     pub(crate) replica_count: fn(Modes, &ClusterSpec, u16) -> Option<u16>,
@@ -162,6 +164,7 @@ impl System {
             failover: |_| Some(ASSUMED_FAILOVER),
             has_levels: false,
             started_with: |_, _, _| Some(Given::new()),
+            found_with: |_| None,
             replica_count: |_, _, nodes| Some(nodes),
             surroundings: &[],
             reported_config: super::config_in_modes,

@@ -85,6 +85,18 @@ impl RealCluster {
         (self.system.reported_config)(self, n)
     }
 
+    /// Like [`Self::terms`], but what a cluster that already runs has reported replaces the settings with
+    /// which Quorate would have started it. A choice among levels must hold for that cluster, as `explain` sees it.
+    pub(crate) fn terms_as_discovered(&self, n: u16) -> Option<DatabaseConfig> {
+        let mut config = self.terms(n)?;
+        if let Some(reported) = self.spec().view().and_then(self.system.found_with) {
+            let started = (self.system.started_with)(self.modes, self.spec(), n)?;
+            config.settings.retain(|setting| !started.contains(setting));
+            config.settings.extend(reported);
+        }
+        Some(config)
+    }
+
     /// What the system relies on if it promises more in these modes than its settings do.
     pub(crate) fn relied_on(&self) -> Option<Assumption> {
         let all = self.system.relies_on;

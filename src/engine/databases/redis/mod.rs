@@ -30,6 +30,7 @@ pub(crate) const DATABASE: Database = Database {
             under_load: UnderLoad::USUAL,
             units,
             started_with,
+            found_with,
             programs: &["redis-server", "valkey-server"],
             launchers: Some(&[
                 "redis-server",
@@ -52,6 +53,7 @@ pub(crate) const DATABASE: Database = Database {
             test_data: Some(&live::RedisCluster),
             // The settings are those of Redis with Sentinel, which has no shards.
             replica_count: |_, _, _| None,
+            found_with,
             under_load: UnderLoad { shards: Shards::Modulo(live::HASHES), ..UnderLoad::USUAL },
             units,
             failover: |view| Some(live::shards::failover(view)),
@@ -79,6 +81,10 @@ pub(crate) const DATABASE: Database = Database {
 fn started_with(_: Modes, _: &ClusterSpec, n: u16) -> Option<Given> {
     let quorum = majority(n).to_string();
     Some(given(&[("appendonly", "yes"), ("appendfsync", "everysec"), ("quorum", &quorum)]))
+}
+
+fn found_with(view: &View) -> Option<Given> {
+    Some(view.datasets.first()?.settings.clone())
 }
 
 fn units(view: Option<&View>) -> Option<String> {

@@ -66,6 +66,11 @@ pub trait Gauge: Send {
     /// Changes nothing. A reading may be dropped at any time, so a gauge only keeps a connection that has answered.
     fn read(&mut self) -> Reading<'_>;
 
+    /// Whether such a node may make room by deleting other data.
+    fn may_evict(&self) -> bool {
+        false
+    }
+
     /// What the operator must do if the node is full, as sentences.
     fn remedy(&self) -> &'static str;
 }

@@ -56,7 +56,9 @@ async fn has_any(server: &mut Connection, keys: Range<Key>) -> Result<bool, Stri
 pub(super) fn explained(error: &CommandError) -> String {
     match error.code() {
         "NOPERM" if error.to_string().contains("'hdel'") => format!("{error}; expected +hdel"),
-        "NOPERM" => format!("{error}; expected ~quorate:* +exists +del +hget +hset +eval +wait"),
+        "NOPERM" => format!(
+            "{error}; expected ~quorate:* +exists +del +hget +hset +eval +wait, and +info to see the free room"
+        ),
         _ => error.to_string(),
     }
 }

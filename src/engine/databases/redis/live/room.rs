@@ -51,6 +51,10 @@ impl Gauge for Memory {
         })
     }
 
+    fn may_evict(&self) -> bool {
+        true
+    }
+
     fn remedy(&self) -> &'static str {
         "Raise `maxmemory`. Evicted keys only return if your application writes them again, or from a backup."
     }

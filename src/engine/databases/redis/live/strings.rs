@@ -39,7 +39,7 @@ pub(super) fn key_of(register: Key) -> String {
 /// An error, with the rights that are needed if one is missing.
 pub(super) fn explained(error: &CommandError) -> String {
     match error.code() {
-        "NOPERM" => format!("{error}; expected {RIGHTS}"),
+        "NOPERM" => format!("{error}; expected {RIGHTS}, and +info to see the free room"),
         _ => error.to_string(),
     }
 }

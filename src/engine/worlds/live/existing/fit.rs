@@ -1,5 +1,6 @@
 //! Whether a load fits into a cluster that already runs, beside the data of its applications.
 
+use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 use tokio::net::TcpStream;
@@ -19,6 +20,8 @@ use crate::worlds::live::background::Background;
 const SHARE: u64 = 2;
 /// A larger load is refused if the free room is unknown.
 const LARGE_BYTES: u64 = 50 << 20;
+/// The same if a node may evict keys, and hides whether it is about to. Nothing could stop the load there.
+const LARGE_BYTES_IF_EVICTING: u64 = 2 << 20;
 const OPTION: &str = "--allow-full";
 
 /// A node that has told its room.
@@ -35,6 +38,10 @@ pub struct Fit {
     pub(super) measured: Vec<Measured>,
     /// Why no limit is known, if none is, as a clause.
     why_unknown: String,
+    /// Whether a node that may evict keys has not told its room.
+    may_evict_unseen: bool,
+    /// For a dry run, why the test data cannot be created.
+    occupied: Option<String>,
     pub(super) allows_full: bool,
 }
 
@@ -48,12 +55,19 @@ impl Fit {
         let mut fit = Self::unknown(existing, volume, "this database does not tell it");
         let ask = |node| {
             let mut gauge = test_data(&existing.real).gauge(cluster, node)?;
+            let may_evict = gauge.may_evict();
             let reading = async move { gauge.read().await.map(|room| (gauge, room)) };
-            Some((cluster.node(node).name.clone(), requests.answer(reading, 2 * MAX_WAIT)))
+            Some((
+                cluster.node(node).name.clone(),
+                may_evict,
+                requests.answer(reading, 2 * MAX_WAIT),
+            ))
         };
-        let asked: Vec<(String, Receiver<_>)> = cluster.ids().filter_map(ask).collect();
-        for (node, answer) in asked.into_iter().rev() {
-            fit.why_unknown = match answer.recv() {
+        let asked: Vec<(String, bool, Receiver<_>)> = cluster.ids().filter_map(ask).collect();
+        for (node, may_evict, answer) in asked.into_iter().rev() {
+            let answer = answer.recv();
+            fit.may_evict_unseen |= may_evict && !matches!(answer, Ok(Ok(_)));
+            fit.why_unknown = match answer {
                 Ok(Ok((gauge, room))) => {
                     let why = format!("{node} has no limit of its own");
                     fit.measured.insert(0, Measured { node, gauge, room });
@@ -63,6 +77,9 @@ impl Fit {
                 Err(_) => format!("{node} has not answered in time"),
             };
         }
+        if fit.may_evict_unseen {
+            fit.why_unknown += ". A full node may evict any key";
+        }
         fit
     }
 
@@ -71,6 +88,8 @@ impl Fit {
             bytes: test_data(&existing.real).footprint(volume, existing.spec()),
             measured: Vec::new(),
             why_unknown: why.to_owned(),
+            may_evict_unseen: false,
+            occupied: None,
             allows_full: existing.spec().allows_full,
         }
     }
@@ -85,7 +104,10 @@ impl Fit {
             let discovered =
                 discover(existing, Members::Answering).map_err(|error| error.to_string())?;
             let (cluster, requests) = connect(&discovered).map_err(|error| error.to_string())?;
-            Ok(Self::read(&discovered, (&cluster, &requests), volume))
+            let mut fit = Self::read(&discovered, (&cluster, &requests), volume);
+            fit.occupied =
+                occupation(&discovered, (&cluster, &requests)).map(|error| error.to_string());
+            Ok(fit)
         };
         read().unwrap_or_else(|why| Self::unknown(existing, volume, &why))
     }
@@ -95,14 +117,7 @@ impl Fit {
         let (cluster, requests) = connect(existing)?;
         let admitted = Self::read(existing, (&cluster, &requests), volume).admit();
         // The data of a killed run may be what takes the room.
-        let data = test_data(&existing.real);
-        if admitted.is_err()
-            && !existing.spec().is_guest
-            && matches!(exists_at_any(&requests, &cluster, data), Ok(true))
-        {
-            return Err(occupied(existing, data.home()));
-        }
-        admitted
+        admitted.map_err(|refusal| occupation(existing, (&cluster, &requests)).unwrap_or(refusal))
     }
 
     /// Fails if the load is refused, and warns if it goes ahead blindly.
@@ -133,21 +148,22 @@ impl Fit {
             }
         }
         let size = show_size(self.bytes);
+        let large = if self.may_evict_unseen { LARGE_BYTES_IF_EVICTING } else { LARGE_BYTES };
         match self.tightest() {
             _ if self.allows_full => None,
             Some((Measured { node, .. }, limit)) if self.bytes > limit.free / SHARE => {
                 Some(format!(
                     "the load does not fit. It takes about {size}, and may take half of the free room: {}. When {node} is \
-                     full, it {}. Make the load smaller, make room, or take the risk with {OPTION}",
+                     full, it {}. Use fewer keys, clients or operations, make room, or take the risk with {OPTION}",
                     free_room(node, limit),
                     limit.when_full
                 ))
             }
-            None if self.bytes > LARGE_BYTES => Some(format!(
+            None if self.bytes > large => Some(format!(
                 "the load takes about {size}, and the free room is unknown: {}. Keep the load below {}, or check the room \
                  yourself and add {OPTION}",
                 self.why_unknown,
-                show_size(LARGE_BYTES)
+                show_size(large)
             )),
             _ => None,
         }
@@ -161,7 +177,7 @@ impl Fit {
         };
         let mut entries =
             vec![("data size", format!("about {}", show_size(self.bytes))), ("free room", room)];
-        if let Some(refusal) = self.refusal() {
+        if let Some(refusal) = self.occupied.clone().or_else(|| self.refusal()) {
             entries.push(("refused", format!("Nothing would be written, because {refusal}.")));
         } else if self.allows_full {
             let risk =
@@ -170,6 +186,17 @@ impl Fit {
         }
         entries
     }
+}
+
+/// The error for test data that is already there. The first shard of a comparison creates it for the others.
+fn occupation(
+    existing: &Existing,
+    (cluster, requests): (&Arc<Cluster>, &Background),
+) -> Option<LiveError> {
+    let data = test_data(&existing.real);
+    let is_occupied =
+        !existing.spec().is_guest && matches!(exists_at_any(requests, cluster, data), Ok(true));
+    is_occupied.then(|| occupied(existing, data.home()))
 }
 
 /// Whether any node of the URL accepts a connection.
