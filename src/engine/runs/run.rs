@@ -230,7 +230,9 @@ pub(crate) fn run_with_notices(
     notices: Option<Sender<String>>,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
-    Runner::new(workload, seed, world, recorder).with_notices(notices).run(watch)
+    let mut runner = Runner::new(workload, seed, world, recorder);
+    runner::send_notices(&mut runner, notices);
+    runner.run(watch)
 }
 
 /// Lets `work` choose all operations and faults. Nothing is healed or read afterwards.
@@ -241,7 +243,7 @@ pub(crate) fn operate<T>(
     goes_on: &dyn Fn() -> bool,
     work: impl FnOnce(&mut dyn Operator) -> T,
 ) -> T {
-    Runner::new(workload, Seed(0), world, recorder).hand_to(&mut |_| goes_on(), work)
+    runner::hand_to(&mut Runner::new(workload, Seed(0), world, recorder), &mut |_| goes_on(), work)
 }
 
 /// The stores that the tests of the command line put in the place of live clusters.

@@ -1,8 +1,6 @@
 //! Lets experiments choose each operation and fault of a run. The runner records them like any others.
 
-use std::ops::DerefMut;
-
-use super::{RunError, Runner, Watch, Worker};
+use super::{AnyWorld, RunError, Runner, Watch, Worker, real};
 use crate::model::client::{Action, Operation};
 use crate::model::nemesis::{Change, Fault};
 use crate::model::protocol::{Key, NodeId};
@@ -17,36 +15,36 @@ struct Watched<'r, 'f, W> {
     watch: Watch<'r>,
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
-    pub(in crate::runs::run) fn hand_to<T>(
-        &mut self,
-        watch: Watch<'_>,
-        work: impl FnOnce(&mut dyn Operator) -> T,
-    ) -> T {
-        work(&mut Watched { runner: self, watch })
-    }
-
-    /// Ends the load and its faults, and carries out the experiments of the workload, if it has any.
-    pub(super) fn experiment(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
-        let Some(experiments) =
-            self.workload.lifecycle.experiments.filter(|_| self.stopped_at.is_none())
-        else {
-            return Ok(());
-        };
-        for fault in self.nemesis.stop() {
-            self.apply(&fault)?;
-        }
-        self.drain(watch)?;
-        let workload = self.workload.clone();
-        let left = self.hand_to(watch, |operator| in_run(&workload, experiments, operator))?;
-        let store = &mut self.timing.service.store;
-        (store.failed_step, store.not_tested) = (left.failure, left.not_tested);
-        store.quorums = left.quorums;
-        Ok(())
-    }
+pub(in crate::runs::run) fn hand_to<T>(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    watch: Watch<'_>,
+    work: impl FnOnce(&mut dyn Operator) -> T,
+) -> T {
+    work(&mut Watched { runner, watch })
 }
 
-impl<W: DerefMut<Target: World>> Operator for Watched<'_, '_, W> {
+/// Ends the load and its faults, and carries out the experiments of the workload, if it has any.
+pub(super) fn experiment(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    watch: Watch<'_>,
+) -> Result<(), RunError> {
+    let Some(experiments) = runner.workload.lifecycle.experiments.filter(|_| !runner.has_stopped())
+    else {
+        return Ok(());
+    };
+    for fault in runner.nemesis.stop() {
+        runner.apply(&fault)?;
+    }
+    runner.drain(watch)?;
+    let workload = runner.workload.clone();
+    let left = hand_to(runner, watch, |operator| in_run(&workload, experiments, operator))?;
+    let store = &mut runner.evidence.timing.service.store;
+    (store.failed_step, store.not_tested) = (left.failure, left.not_tested);
+    store.quorums = left.quorums;
+    Ok(())
+}
+
+impl<W: AnyWorld> Operator for Watched<'_, '_, W> {
     fn now(&self) -> Nanos {
         self.runner.world.now()
     }
@@ -68,7 +66,7 @@ impl<W: DerefMut<Target: World>> Operator for Watched<'_, '_, W> {
     }
 
     fn siblings(&self) -> Option<&Siblings> {
-        self.runner.siblings.as_ref()
+        self.runner.real.siblings()
     }
 
     fn fresh_key(&mut self) -> Key {
@@ -80,12 +78,12 @@ impl<W: DerefMut<Target: World>> Operator for Watched<'_, '_, W> {
     }
 
     fn try_send(&mut self, Request { node, key, action }: Request) -> Result<bool, RunError> {
-        let (now, runner) = (self.runner.wake(), &mut *self.runner);
+        let (now, runner) = (self.runner.world.now(), &mut *self.runner);
+        runner.clients.wake(now);
         // A client that stays with its node keeps its connection.
-        let free = runner
-            .free
-            .iter()
-            .min_by_key(|worker| (runner.workers[**worker as usize].node != node, **worker));
+        let free = runner.clients.free.iter().min_by_key(|worker| {
+            (runner.clients.workers[**worker as usize].node != node, **worker)
+        });
         let Some(&worker) = free else { return Ok(false) };
         runner.begin(worker, node, Operation { key, action }, now)?;
         Ok(true)
@@ -93,12 +91,12 @@ impl<W: DerefMut<Target: World>> Operator for Watched<'_, '_, W> {
 
     fn wait(&mut self, until: Nanos) -> Result<Option<Reply>, RunError> {
         let runner = &mut *self.runner;
-        runner.record_healed_faults()?;
-        let Some((completion, kind)) = runner.wait(until.min(runner.rested_at()))? else {
+        real::record_healed_faults(runner)?;
+        let Some((completion, kind)) = runner.wait(until.min(runner.clients.rested_at()))? else {
             return Ok(None);
         };
         let Worker { node, operation: Operation { key, action }, begun, .. } =
-            runner.workers[completion.process as usize % runner.workers.len()];
+            runner.clients.workers[completion.process as usize % runner.clients.workers.len()];
         let value = match action {
             Action::DELETE => None,
             Action::Write(value) => Some(value),

@@ -1,10 +1,8 @@
-//! The phases of a run after the last fault has been healed.
-
-use std::ops::DerefMut;
+//! What a run does without its generator: it carries out a list of operations, or it waits.
 
 use quorate_checker::EventKind;
 
-use super::{RECONNECT, RunError, Runner, Watch};
+use super::{AnyWorld, LONG_WAIT, RECONNECT, RunError, Runner, Watch, real};
 use crate::model::client::{Operation, Response};
 use crate::model::protocol::NodeId;
 use crate::support::time::{Nanos, SECOND};
@@ -42,7 +40,7 @@ pub(super) trait Phase {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
+impl<W: AnyWorld> Runner<'_, W> {
     /// Runs a phase, until `until` at most. After an operation that did not succeed, a client pauses; the pauses grow
     /// with the duration of the phase.
     pub(super) fn carry_out(
@@ -55,13 +53,13 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let begun = self.world.now();
         let mut finished = Vec::new();
         // The node of each client, and since when. On a real cluster, short pauses for each new node save much time.
-        let mut asking = vec![(None, begun); self.workers.len()];
-        while finished.len() < self.workers.len() && !self.is_stopped(watch)? {
+        let mut asking = vec![(None, begun); self.clients.workers.len()];
+        while finished.len() < self.clients.workers.len() && !self.is_stopped(watch)? {
             let now = self.world.now();
             if now >= until || phase.is_over(now) {
                 break;
             }
-            if let Some(worker) = self.free.front().copied() {
+            if let Some(worker) = self.clients.free.front().copied() {
                 match phase.next(worker) {
                     Some((node, operation)) => {
                         let (last, since) = &mut asking[worker as usize];
@@ -73,32 +71,26 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                         }
                         self.begin(worker, node, operation, now)?;
                     }
-                    None => finished.extend(self.free.pop_front()),
+                    None => finished.extend(self.clients.free.pop_front()),
                 }
                 continue;
             }
-            let until = until.min(self.rested_at()).min(now.saturating_add(WATCHED));
+            let until = until.min(self.clients.rested_at()).min(now.saturating_add(WATCHED));
             if let Some((completion, kind)) = self.wait(until)? {
-                let worker = completion.process % self.workers.len() as u32;
+                let worker = completion.process % self.clients.workers.len() as u32;
                 let now = self.world.now();
                 let is_answered =
                     completion.response == Response::REJECTED && phase.accepts_rejections();
                 let kind = if is_answered { EventKind::Ok } else { kind };
                 if kind != EventKind::Ok && !phase.goes_on_after(&completion.response) {
-                    self.rest(worker, now + RECONNECT.max((now - asking[worker as usize].1) / 8));
+                    self.clients
+                        .rest(worker, now + RECONNECT.max((now - asking[worker as usize].1) / 8));
                 }
                 phase.learn(worker, now, kind, completion.response);
             }
         }
-        self.free.extend(finished);
+        self.clients.free.extend(finished);
         Ok(())
-    }
-
-    /// Pauses a worker that has no operation in flight.
-    fn rest(&mut self, worker: u32, until: Nanos) {
-        self.free.retain(|free| *free != worker);
-        self.resting.retain(|(_, resting)| *resting != worker);
-        self.resting.insert((until, worker));
     }
 
     /// Waits for all operations to complete, and then for `time` without new ones.
@@ -109,5 +101,42 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
             self.wait_watched(until, watch)?;
         }
         Ok(())
+    }
+
+    /// Waits until no operation is in flight. If that takes long and the run is stopped, they stay incomplete.
+    pub(super) fn drain(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+        let begun = self.world.now();
+        while !self.clients.are_all_idle() {
+            self.save_history(self.world.now())?;
+            let has_happened = self.wait_watched(Nanos::MAX, watch)?;
+            let is_over = match self.world.poll_interval() {
+                None => !has_happened,
+                Some(_) => self.world.now() - begun > LONG_WAIT && self.is_told_to_stop(watch),
+            };
+            if is_over {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until the world has carried out all changes, and checked their effect.
+    pub(super) fn await_changes(&mut self) -> Result<(), RunError> {
+        while self.world.is_applying() {
+            self.save_history(self.world.now())?;
+            self.wait(Nanos::MAX)?;
+        }
+        Ok(real::record_healed_faults(self)?)
+    }
+
+    /// The same, but a run that is stopped does not wait for the nodes that Quorate has started, since they end with it.
+    pub(super) fn await_changes_watched(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+        while self.world.is_applying() && self.world.servers().is_some() {
+            if self.is_stopped(watch)? {
+                return Ok(());
+            }
+            self.wait(Nanos::MAX)?;
+        }
+        self.await_changes()
     }
 }

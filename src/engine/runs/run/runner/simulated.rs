@@ -3,7 +3,7 @@
 use quorate_checker::Verdict;
 use rand::RngExt as _;
 
-use super::{Runner, Watch};
+use super::{Runner, Watch, ending, runbook};
 use crate::runs::record::Recorder;
 use crate::runs::run::{Run, RunError};
 use crate::support::rng::{Rng, Seed};
@@ -78,8 +78,8 @@ impl<'f> SimulatedRun<'f> {
     /// Stops the run if the nodes send more than `most` further messages.
     #[must_use]
     pub(crate) fn limit_messages(mut self, most: u64) -> Self {
-        self.runner.messages_most = self.runner.world.traffic().messages + most;
-        self.runner.world.limit_messages(self.runner.messages_most);
+        self.runner.supervision.messages_most = self.runner.world.traffic().messages + most;
+        self.runner.world.limit_messages(self.runner.supervision.messages_most);
         self
     }
 
@@ -128,13 +128,13 @@ impl<'f> SimulatedRun<'f> {
     /// Runs to the end, heals all faults, and runs the phases after them.
     pub(crate) fn finish(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
         match self.runner.workload.clone().runbook() {
-            Some(runbook) => self.runner.follow(runbook, watch)?,
+            Some(steps) => runbook::follow(&mut self.runner, steps, watch)?,
             None if self.runner.workload.is_probe() => {}
             None => while self.step(watch)?.is_some() {},
         }
         self.runner.world.set_stepwise(false);
         self.runner.world.stop_prioritising();
-        let (run, world) = self.runner.end(watch)?;
+        let (run, world) = ending::end(self.runner, watch)?;
         let (trace, coverage) = world.into_details();
         Ok(Run { trace, coverage, ..run })
     }
@@ -143,7 +143,7 @@ impl<'f> SimulatedRun<'f> {
     pub(crate) fn to_workload(&self) -> RunSpec {
         let mut workload = RunSpec::clone(&self.runner.workload);
         workload.schedule.branches.clone_from(&self.branches);
-        workload.clients.ops = workload.clients.ops.min(self.runner.ops + 1);
+        workload.clients.ops = workload.clients.ops.min(self.runner.clients.ops + 1);
         workload
     }
 
@@ -180,12 +180,14 @@ impl<'f> SimulatedRun<'f> {
     /// Begins or ends a fault now, at one of the nodes of the last step, or starts a burst of operations, or both.
     fn aim(&mut self) {
         self.interrupted = None;
-        let Runner { workload, nemesis, world, generator, free, resting, .. } = &mut self.runner;
+        let Runner { workload, nemesis, world, generator, clients, .. } = &mut self.runner;
         let (has_burst, has_fault) =
             [(true, false), (true, true), (false, true)][self.rng.random_range(0..3)];
         if has_burst {
             generator.burst(world.now(), BURST);
-            free.extend(std::mem::take(resting).into_iter().map(|(_, worker)| worker));
+            clients
+                .free
+                .extend(std::mem::take(&mut clients.resting).into_iter().map(|(_, worker)| worker));
         }
         if has_fault && !workload.nemesis.is_empty() {
             let schedule = self.rng.random_range(0..workload.nemesis.len());

@@ -5,20 +5,21 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::DerefMut;
 
 use quorate_checker::EventKind;
 use serde::Serialize;
 
 use super::super::phase::Phase;
-use super::dispatch::{Batch, Dispatcher};
-use super::{Load, RunError, Runner, Watch, unmeasured};
+use super::dispatch::{Batch, Dispatcher, dispatch};
+use super::{AnyWorld, Load, RunError, Runner, Watch, connect, unmeasured, write_keys};
 use crate::model::client::{Action, Operation, Response};
 use crate::model::generator::{Arrival, Arrivals, Function};
 use crate::model::nemesis::{Change, Fault, FaultKind};
 use crate::model::protocol::{Key, NodeId, NodeSet, Value};
 use crate::runs::record::Recorder;
 use crate::runs::run::Run;
+use crate::runs::run::runner::ending;
+use crate::runs::run::runner::runbook::{await_upkeep, repair_finally};
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
 use crate::workloads::RunSpec;
@@ -103,14 +104,14 @@ pub(crate) fn count_lost_writes(
     };
     let mut runner = Runner::new(workload, seed, world, Recorder::new(None));
     let mut clients = Dispatcher::new(load, workload.clients.count, n);
-    runner.connect(&mut clients, load, watch)?;
+    connect(&mut runner, &mut clients, load, watch)?;
     if Action::read_of(workload.clients.registers.object) == Action::Read {
         clients = Dispatcher::new(&unused, workload.clients.count, n);
     } else {
-        runner.write_keys(&mut clients, load, watch)?;
+        write_keys(&mut runner, &mut clients, load, watch)?;
     }
     clients.acknowledged = Some(Missing::new());
-    runner.write_evenly(&mut clients, load, 0, watch)?;
+    write_evenly(&mut runner, &mut clients, load, 0, watch)?;
 
     let victim = runner.world.any_leader().or(load.routing.nodes.iter().last()).unwrap_or(0);
     let others = NodeSet::first(n).without(victim);
@@ -119,20 +120,20 @@ pub(crate) fn count_lost_writes(
     let kill =
         Fault::of(&FaultKind::CRASH, Change::Kill { nodes: vec![victim], lose_unsynced: false });
     runner.apply(&cut)?;
-    runner.await_upkeep(false, watch)?;
-    runner.write_evenly(&mut clients, load, 1, watch)?;
+    await_upkeep(&mut runner, false, watch)?;
+    write_evenly(&mut runner, &mut clients, load, 1, watch)?;
     runner.apply(&kill)?;
-    runner.await_upkeep(false, watch)?;
+    await_upkeep(&mut runner, false, watch)?;
 
     let mut missing = clients.acknowledged.take().unwrap_or_default();
     let acknowledged = count(&missing);
     // The links stay cut, or the kernel would deliver what the dead node had sent.
-    let without_disk = runner.search(&mut missing.clone(), others, watch)?;
+    let without_disk = search(&mut runner, &mut missing.clone(), others, watch)?;
     [cut, kill].iter().filter_map(Fault::undo).try_for_each(|end| runner.apply(&end))?;
     if let Some(servers) = runner.world.servers() {
         servers.expect_ready();
     }
-    runner.await_upkeep(false, watch)?;
+    await_upkeep(&mut runner, false, watch)?;
     let is_back = runner
         .world
         .servers()
@@ -140,63 +141,60 @@ pub(crate) fn count_lost_writes(
         .is_none();
     // A former leader may show its own writes until it learns that it must drop them.
     runner.be_quiet(PAUSE * timeout, watch)?;
-    runner.repair_finally(watch)?;
-    let after_restart = runner
-        .search(&mut missing, NodeSet::first(n), watch)?
+    repair_finally(&mut runner, watch)?;
+    let after_restart = search(&mut runner, &mut missing, NodeSet::first(n), watch)?
         .filter(|count| is_back || *count == 0);
     let lost =
         LostWrites { acknowledged, without_disk, after_restart, cut_off: TIMEOUTS[1] * timeout };
-    Ok((runner.end(watch)?.0, lost))
+    Ok((ending::end(runner, watch)?.0, lost))
 }
 
 fn count(missing: &Missing) -> u64 {
     missing.values().map(|values| values.len() as u64).sum()
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
-    /// Sends the writes of the first or the second part.
-    fn write_evenly(
-        &mut self,
-        clients: &mut Dispatcher<'_>,
-        load: &Load,
-        part: u32,
-        watch: Watch<'_>,
-    ) -> Result<(), RunError> {
-        let time = TIMEOUTS[part as usize] * self.workload.sim.timeout;
-        let write = |place: u32| Arrival {
-            due: time * Nanos::from(place) / Nanos::from(WRITES),
-            key: (part * WRITES + place) % clients.keys(),
-            function: Function::Write,
-            turn: place as u16,
-        };
-        let arrivals: Vec<Arrival> = (0..WRITES).map(write).collect();
-        let batch = Batch { limit: time, ..unmeasured(&arrivals, Some(load.routing.nodes)) };
-        self.dispatch(clients, batch, watch).map(drop)
-    }
+/// Sends the writes of the first or the second part.
+fn write_evenly(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    clients: &mut Dispatcher<'_>,
+    load: &Load,
+    part: u32,
+    watch: Watch<'_>,
+) -> Result<(), RunError> {
+    let time = TIMEOUTS[part as usize] * runner.workload.sim.timeout;
+    let write = |place: u32| Arrival {
+        due: time * Nanos::from(place) / Nanos::from(WRITES),
+        key: (part * WRITES + place) % clients.keys(),
+        function: Function::Write,
+        turn: place as u16,
+    };
+    let arrivals: Vec<Arrival> = (0..WRITES).map(write).collect();
+    let batch = Batch { limit: time, ..unmeasured(&arrivals, Some(load.routing.nodes)) };
+    dispatch(runner, clients, batch, watch).map(drop)
+}
 
-    /// The number of values that none of these nodes returns; `None` if the key of one could not be read.
-    fn search(
-        &mut self,
-        missing: &mut Missing,
-        nodes: NodeSet,
-        watch: Watch<'_>,
-    ) -> Result<Option<u64>, RunError> {
-        let action = Action::read_of(self.workload.clients.registers.object);
-        let (pause, mut read, mut fruitless) =
-            (PAUSE * self.workload.sim.timeout, BTreeMap::new(), 0);
-        while !missing.is_empty() && fruitless < FRUITLESS && self.stopped_at.is_none() {
-            self.be_quiet(if fruitless > 0 { pause } else { 0 }, watch)?;
-            let before = (count(missing), read.len());
-            let at = |node| missing.keys().map(move |key| (node, Operation { key: *key, action }));
-            let left = nodes.iter().flat_map(at).collect();
-            let mut pass = Searching { missing, read: &mut read, left, sent: BTreeMap::new() };
-            self.carry_out(&mut pass, Nanos::MAX, watch)?;
-            missing.retain(|_, values| !values.is_empty());
-            fruitless = if before == (count(missing), read.len()) { fruitless + 1 } else { 0 };
-        }
-        // Without a leader, a node that cannot assemble a read quorum may still hold the value.
-        let needed = if self.workload.has_read_quorums() { nodes } else { NodeSet::default() };
-        let is_read = |key| read.get(key).is_some_and(|answered| answered.contains_all(needed));
-        Ok(missing.keys().all(is_read).then(|| count(missing)))
+/// The number of values that none of these nodes returns; `None` if the key of one could not be read.
+fn search(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    missing: &mut Missing,
+    nodes: NodeSet,
+    watch: Watch<'_>,
+) -> Result<Option<u64>, RunError> {
+    let action = Action::read_of(runner.workload.clients.registers.object);
+    let (pause, mut read, mut fruitless) =
+        (PAUSE * runner.workload.sim.timeout, BTreeMap::new(), 0);
+    while !missing.is_empty() && fruitless < FRUITLESS && !runner.has_stopped() {
+        runner.be_quiet(if fruitless > 0 { pause } else { 0 }, watch)?;
+        let before = (count(missing), read.len());
+        let at = |node| missing.keys().map(move |key| (node, Operation { key: *key, action }));
+        let left = nodes.iter().flat_map(at).collect();
+        let mut pass = Searching { missing, read: &mut read, left, sent: BTreeMap::new() };
+        runner.carry_out(&mut pass, Nanos::MAX, watch)?;
+        missing.retain(|_, values| !values.is_empty());
+        fruitless = if before == (count(missing), read.len()) { fruitless + 1 } else { 0 };
     }
+    // Without a leader, a node that cannot assemble a read quorum may still hold the value.
+    let needed = if runner.workload.has_read_quorums() { nodes } else { NodeSet::default() };
+    let is_read = |key| read.get(key).is_some_and(|answered| answered.contains_all(needed));
+    Ok(missing.keys().all(is_read).then(|| count(missing)))
 }

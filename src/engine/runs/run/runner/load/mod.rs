@@ -15,12 +15,12 @@ pub(crate) use loss::count_lost_writes;
 pub(crate) use preload::{FirstValues, Stall, preload};
 pub(crate) use routes::Routing;
 
-use std::ops::{DerefMut, Range};
+use std::ops::Range;
 
 use rustix::time::{ClockId, clock_gettime};
 
-use self::dispatch::{Batch, Dispatcher};
-use super::{RunError, Runner, Watch};
+use self::dispatch::{Batch, Dispatcher, dispatch};
+use super::{AnyWorld, RunError, Runner, Watch, ending};
 use crate::model::generator::{Arrival, Arrivals, Function};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::record::Recorder;
@@ -98,13 +98,13 @@ pub(crate) fn offer(
     watch: Watch<'_>,
 ) -> Result<(Run, Observed), RunError> {
     let mut runner = Runner::new(workload, seed, world, Recorder::new(None));
-    runner.initial_value =
+    runner.clients.initial_value =
         (load.first_values == FirstValues::Preloaded).then_some(preload::PRELOADED);
     let mut clients = Dispatcher::new(load, workload.clients.count, workload.config.n);
-    runner.connect(&mut clients, load, watch)?;
+    connect(&mut runner, &mut clients, load, watch)?;
     let was_ready = clients.routes.is_complete();
     if load.first_values == FirstValues::Written {
-        runner.write_keys(&mut clients, load, watch)?;
+        write_keys(&mut runner, &mut clients, load, watch)?;
     }
     let Arrivals { all, window, .. } = &load.arrivals;
     let batch = Batch {
@@ -114,7 +114,7 @@ pub(crate) fn offer(
         has_faults: !workload.nemesis.is_empty(),
     };
     let (start, before, cpu) = (runner.world.now(), runner.world.traffic(), cpu_times());
-    let served = runner.dispatch(&mut clients, batch, watch)?;
+    let served = dispatch(&mut runner, &mut clients, batch, watch)?;
     let (end, after, [thread, process]) = (runner.world.now(), runner.world.traffic(), cpu_times());
     let [thread, process] = [thread - cpu[0], process - cpu[1]];
     let observed = Observed {
@@ -128,9 +128,9 @@ pub(crate) fn offer(
         busy: [thread, process - thread].map(|time| time / (end - start).max(1) as f64),
         was_ready,
     };
-    runner.final_nodes =
+    runner.clients.final_nodes =
         Some(routes::without(clients.routes.proven(false), load.routing.unreachable));
-    Ok((runner.end(watch)?.0, observed))
+    Ok((ending::end(runner, watch)?.0, observed))
 }
 
 /// The CPU time of this thread and of this process, in nanoseconds.
@@ -140,102 +140,96 @@ fn cpu_times() -> [f64; 2] {
         .map(|time| time.tv_sec as f64 * SECOND as f64 + time.tv_nsec as f64)
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
-    /// Tries each shard at each node until all are served, and then uses every connection once.
-    fn connect(
-        &mut self,
-        clients: &mut Dispatcher<'_>,
-        load: &Load,
-        watch: Watch<'_>,
-    ) -> Result<(), RunError> {
-        let deadline = self.world.now().saturating_add(load.ready_timeout);
-        let shards = clients.routes.shards();
-        loop {
-            self.probe(clients, shards, 0, watch)?;
-            if clients.routes.is_complete()
-                || self.world.now() >= deadline
-                || self.stopped_at.is_some()
-            {
-                break;
-            }
-            self.be_quiet(self.workload.sim.timeout / PAUSE_SHARE, watch)?;
+/// Tries each shard at each node until all are served, and then uses every connection once.
+fn connect(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    clients: &mut Dispatcher<'_>,
+    load: &Load,
+    watch: Watch<'_>,
+) -> Result<(), RunError> {
+    let deadline = runner.world.now().saturating_add(load.ready_timeout);
+    let shards = clients.routes.shards();
+    loop {
+        probe(runner, clients, shards, 0, watch)?;
+        if clients.routes.is_complete() || runner.world.now() >= deadline || runner.has_stopped() {
+            break;
         }
-        // Simulated connections cost nothing to open.
-        if self.world.poll_interval().is_some() && clients.routes.is_complete() {
-            let pool = self.workload.clients.count.div_ceil(self.workload.config.n.into());
-            // On the same keys, rounds of Paxos would compete, and the nodes that lose would seem to refuse.
-            let count = pool.max(shards);
-            self.probe(clients, count, count, watch)?;
-        }
-        Ok(())
+        runner.be_quiet(runner.workload.sim.timeout / PAUSE_SHARE, watch)?;
     }
-
-    /// Sends so many writes at once to each node, and then as many reads. Each node's keys begin `stride` after those of the one before.
-    fn probe(
-        &mut self,
-        clients: &mut Dispatcher<'_>,
-        count: u32,
-        stride: u32,
-        watch: Watch<'_>,
-    ) -> Result<(), RunError> {
-        let (nodes, keys) = (clients.routes.reachable(), clients.keys());
-        for function in [Function::Write, Function::Read] {
-            let at = |node: NodeId| {
-                let first = u32::from(node) * stride;
-                (first..first + count).map(move |key| Arrival {
-                    due: 0,
-                    key: key % keys,
-                    function,
-                    turn: node,
-                })
-            };
-            let arrivals: Vec<Arrival> = nodes.iter().flat_map(at).collect();
-            self.dispatch(clients, unmeasured(&arrivals, None), watch)?;
-            // Connections pause after a refusal.
-            let rested_at = self.resting.last().map_or(0, |(until, _)| *until);
-            self.be_quiet(rested_at.saturating_sub(self.world.now()), watch)?;
-        }
-        Ok(())
+    // Simulated connections cost nothing to open.
+    if runner.world.poll_interval().is_some() && clients.routes.is_complete() {
+        let pool = runner.workload.clients.count.div_ceil(runner.workload.config.n.into());
+        // On the same keys, rounds of Paxos would compete, and the nodes that lose would seem to refuse.
+        let count = pool.max(shards);
+        probe(runner, clients, count, count, watch)?;
     }
+    Ok(())
+}
 
-    /// Writes each key, so that reads find a value and writes replace one.
-    fn write_keys(
-        &mut self,
-        clients: &mut Dispatcher<'_>,
-        load: &Load,
-        watch: Watch<'_>,
-    ) -> Result<(), RunError> {
-        if clients.routes.proven(true).is_empty() {
-            return Ok(());
-        }
-        let mut keys: Vec<Key> = (0..load.arrivals.keys).collect();
-        for _ in 0..ATTEMPTS {
-            keys = self.write_once(clients, load, keys, watch)?;
-        }
-        Ok(())
-    }
-
-    /// Sends one write for each of these keys. Returns the keys whose write was not acknowledged.
-    fn write_once(
-        &mut self,
-        clients: &mut Dispatcher<'_>,
-        load: &Load,
-        keys: Vec<Key>,
-        watch: Watch<'_>,
-    ) -> Result<Vec<Key>, RunError> {
-        let nodes = clients.routes.reachable();
-        let write = |(place, key): (u64, &Key)| Arrival {
-            due: place * load.preload_interval,
-            key: *key,
-            function: Function::Write,
-            turn: place as u16,
+/// Sends so many writes at once to each node, and then as many reads. Each node's keys begin `stride` after those of the one before.
+fn probe(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    clients: &mut Dispatcher<'_>,
+    count: u32,
+    stride: u32,
+    watch: Watch<'_>,
+) -> Result<(), RunError> {
+    let (nodes, keys) = (clients.routes.reachable(), clients.keys());
+    for function in [Function::Write, Function::Read] {
+        let at = |node: NodeId| {
+            let first = u32::from(node) * stride;
+            (first..first + count).map(move |key| Arrival {
+                due: 0,
+                key: key % keys,
+                function,
+                turn: node,
+            })
         };
-        let arrivals: Vec<Arrival> = (0..).zip(&keys).map(write).collect();
-        let served = self.dispatch(clients, unmeasured(&arrivals, Some(nodes)), watch)?;
-        let is_missing =
-            |(_, served): &(Key, Served)| served.ended != Ended::Ok || !served.is_write;
-        Ok(keys.into_iter().zip(served).filter(is_missing).map(|(key, _)| key).collect())
+        let arrivals: Vec<Arrival> = nodes.iter().flat_map(at).collect();
+        dispatch(runner, clients, unmeasured(&arrivals, None), watch)?;
+        // Connections pause after a refusal.
+        let rested_at = runner.clients.resting.last().map_or(0, |(until, _)| *until);
+        runner.be_quiet(rested_at.saturating_sub(runner.world.now()), watch)?;
     }
+    Ok(())
+}
+
+/// Writes each key, so that reads find a value and writes replace one.
+fn write_keys(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    clients: &mut Dispatcher<'_>,
+    load: &Load,
+    watch: Watch<'_>,
+) -> Result<(), RunError> {
+    if clients.routes.proven(true).is_empty() {
+        return Ok(());
+    }
+    let mut keys: Vec<Key> = (0..load.arrivals.keys).collect();
+    for _ in 0..ATTEMPTS {
+        keys = write_once(runner, clients, load, keys, watch)?;
+    }
+    Ok(())
+}
+
+/// Sends one write for each of these keys. Returns the keys whose write was not acknowledged.
+fn write_once(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    clients: &mut Dispatcher<'_>,
+    load: &Load,
+    keys: Vec<Key>,
+    watch: Watch<'_>,
+) -> Result<Vec<Key>, RunError> {
+    let nodes = clients.routes.reachable();
+    let write = |(place, key): (u64, &Key)| Arrival {
+        due: place * load.preload_interval,
+        key: *key,
+        function: Function::Write,
+        turn: place as u16,
+    };
+    let arrivals: Vec<Arrival> = (0..).zip(&keys).map(write).collect();
+    let served = dispatch(runner, clients, unmeasured(&arrivals, Some(nodes)), watch)?;
+    let is_missing = |(_, served): &(Key, Served)| served.ended != Ended::Ok || !served.is_write;
+    Ok(keys.into_iter().zip(served).filter(is_missing).map(|(key, _)| key).collect())
 }
 
 fn unmeasured(arrivals: &[Arrival], nodes: Option<NodeSet>) -> Batch<'_> {

@@ -4,7 +4,7 @@
 //! history needs no record of the write, whose level may be weaker than that of the run.
 
 use super::dispatch::Dispatcher;
-use super::{Load, RunError, Runner, Watch};
+use super::{Load, RunError, Runner, Watch, connect, write_once};
 use crate::model::client::Response;
 use crate::model::protocol::{Key, Value};
 use crate::runs::record::Recorder;
@@ -61,12 +61,12 @@ pub(crate) fn preload(
     let mut runner = Runner::new(workload, Seed(0), world, Recorder::new(None));
     let mut clients = Dispatcher::new(load, workload.clients.count, workload.config.n);
     let mut advanced_at = runner.world.now();
-    runner.connect(&mut clients, load, watch)?;
+    connect(&mut runner, &mut clients, load, watch)?;
     let mut missing: Vec<Key> = (0..load.arrivals.keys).collect();
     let mut stall = None;
-    while !missing.is_empty() && stall.is_none() && runner.stopped_at.is_none() {
+    while !missing.is_empty() && stall.is_none() && !runner.has_stopped() {
         let before = missing.len();
-        missing = runner.write_once(&mut clients, load, missing, watch)?;
+        missing = write_once(&mut runner, &mut clients, load, missing, watch)?;
         let duration = runner.world.now() - advanced_at;
         if missing.len() < before {
             advanced_at += duration;

@@ -4,15 +4,14 @@
 //! example, a compaction may log "compacting" and "compacted". Later faults after a compaction each wait for one of the two.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::DerefMut;
 use std::path::PathBuf;
 
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
 
-use super::Runner;
 use crate::model::nemesis::{After, CueOutcome, CuedStep, FaultSchedule, NodeRole, Trigger};
 use crate::model::protocol::NodeId;
+use crate::runs::run::runner::{AnyWorld, Runner};
 use crate::support::log_template::{has_words, template};
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{MILLISECOND, Nanos};
@@ -155,116 +154,114 @@ impl Moments {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
-    pub(super) fn note_missed_moments(&mut self) {
-        let Some(moments) = &self.moments else { return };
-        let store = &mut self.timing.service.store;
-        store.missed_cue = moments.missed();
-        if moments.lacks_learned_strike {
-            store.not_tested.push(
-                "a fault at a learned line of a log. The faults struck at other times".to_owned(),
-            );
-        }
+pub(super) fn note_missed_moments(runner: &mut Runner<'_, impl AnyWorld>) {
+    let Some(moments) = &runner.real.moments else { return };
+    let store = &mut runner.evidence.timing.service.store;
+    store.missed_cue = moments.missed();
+    if moments.lacks_learned_strike {
+        store.not_tested.push(
+            "a fault at a learned line of a log. The faults struck at other times".to_owned(),
+        );
     }
+}
 
-    /// Lets the fault that is due wait for its cue. Returns whether it does.
-    pub(super) fn await_cue(&mut self, now: Nanos) -> bool {
-        if self.moments.is_none() {
-            return false;
-        }
-        let step = self.nemesis.await_cue(now);
-        // A step that follows at once must see the first lines that the previous fault has caused.
-        let follows_at_once = step.as_ref().is_some_and(|step| {
-            let fault = &self.workload.nemesis[step.place];
-            fault.directions.after.is_some() && fault.interval <= MILLISECOND
+/// Lets the fault that is due wait for its cue. Returns whether it does.
+pub(in crate::runs::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) -> bool {
+    if runner.real.moments.is_none() {
+        return false;
+    }
+    let step = runner.nemesis.await_cue(now);
+    // A step that follows at once must see the first lines that the previous fault has caused.
+    let follows_at_once = step.as_ref().is_some_and(|step| {
+        let fault = &runner.workload.nemesis[step.place];
+        fault.directions.after.is_some() && fault.interval <= MILLISECOND
+    });
+    let (Some(moments), Some(servers)) = (&mut runner.real.moments, runner.world.servers()) else {
+        return step.is_some();
+    };
+    if !follows_at_once && moments.waits.is_empty() {
+        let lines = servers.take_lines();
+        moments.ordinary.get_or_insert_with(|| {
+            lines.iter().map(|(_, line)| template(line).join(" ")).collect()
         });
-        let (Some(moments), Some(servers)) = (&mut self.moments, self.world.servers()) else {
-            return step.is_some();
-        };
-        if !follows_at_once && moments.waits.is_empty() {
-            let lines = servers.take_lines();
-            moments.ordinary.get_or_insert_with(|| {
-                lines.iter().map(|(_, line)| template(line).join(" ")).collect()
-            });
+    }
+    let Some(step) = step else { return false };
+    let fault = &runner.workload.nemesis[step.place];
+    let (occasion, goal) = match (&step.cue.trigger, fault.directions.after) {
+        (Some(trigger), _) => (None, Goal::Trigger(trigger.clone())),
+        (None, None) => (None, Goal::Time),
+        (None, Some(after)) => {
+            let occasion = runner.workload.nemesis[step.place - 1].kind.events
+                [usize::from(after == After::End)];
+            (Some(occasion), moments.choose(occasion, fault))
         }
-        let Some(step) = step else { return false };
-        let fault = &self.workload.nemesis[step.place];
-        let (occasion, goal) = match (&step.cue.trigger, fault.directions.after) {
-            (Some(trigger), _) => (None, Goal::Trigger(trigger.clone())),
-            (None, None) => (None, Goal::Time),
-            (None, Some(after)) => {
-                let occasion = self.workload.nemesis[step.place - 1].kind.events
-                    [usize::from(after == After::End)];
-                (Some(occasion), moments.choose(occasion, fault))
+    };
+    // An activity has phases of all lengths.
+    let halvings = if matches!(goal, Goal::Time) { moments.rng.random_range(1..=8) } else { 0 };
+    let until = now + (step.cue.within >> halvings);
+    moments.waits.push(Wait {
+        step,
+        occasion,
+        role: fault.directions.role,
+        goal,
+        until,
+        files: BTreeMap::new(),
+    });
+    moments.look_at = now;
+    true
+}
+
+/// Makes the faults due whose cues have come.
+pub(super) fn look_for_cues(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) {
+    let Some(moments) = runner.real.moments.as_mut().filter(|moments| now >= moments.next_look())
+    else {
+        return;
+    };
+    let Some(servers) = runner.world.servers() else { return };
+    let lines = servers.take_lines();
+    let leader = servers.latest_leader();
+    for mut wait in std::mem::take(&mut moments.waits) {
+        let nodes: Vec<NodeId> =
+            (0..runner.workload.config.n).filter(|node| wait.watches(*node, leader)).collect();
+        let shown_by = nodes.into_iter().find(|node| match &wait.goal {
+            Goal::Trigger(Trigger::Log(words)) => {
+                lines.iter().any(|(source, line)| source == node && has_words(line, words))
+            }
+            Goal::Trigger(Trigger::File(pattern)) => {
+                let files = servers.files(*node, pattern);
+                let before = wait.files.insert(*node, files.clone());
+                before.is_some_and(|before| files.iter().any(|file| !before.contains(file)))
+            }
+            Goal::Rehearsal | Goal::Time => false,
+        });
+        let outcome = match (&wait.goal, shown_by) {
+            (Goal::Trigger(trigger), Some(node)) => {
+                moments
+                    .named
+                    .entry(trigger.field().1.to_owned())
+                    .and_modify(|has_struck| *has_struck = true);
+                moments.lacks_learned_strike &= wait.occasion.is_none();
+                CueOutcome::Reached(node, trigger.clone())
+            }
+            _ if now < wait.until => {
+                moments.learn(&wait, &lines, leader);
+                moments.waits.push(wait);
+                continue;
+            }
+            (Goal::Trigger(trigger), None) => {
+                moments.forget(&wait, trigger.field().1);
+                CueOutcome::Late
+            }
+            (Goal::Rehearsal, _) => CueOutcome::Late,
+            (Goal::Time, _) => {
+                let previous = runner.workload.nemesis[..wait.step.place].last();
+                let is_over = previous.is_some_and(|fault| fault.kind.maintenance.is_some())
+                    && !servers.is_maintaining();
+                if is_over { CueOutcome::Late } else { CueOutcome::Drawn }
             }
         };
-        // An activity has phases of all lengths.
-        let halvings = if matches!(goal, Goal::Time) { moments.rng.random_range(1..=8) } else { 0 };
-        let until = now + (step.cue.within >> halvings);
-        moments.waits.push(Wait {
-            step,
-            occasion,
-            role: fault.directions.role,
-            goal,
-            until,
-            files: BTreeMap::new(),
-        });
-        moments.look_at = now;
-        true
+        runner.nemesis.give_cue(&wait.step, outcome, now);
     }
-
-    /// Makes the faults due whose cues have come.
-    pub(super) fn look_for_cues(&mut self, now: Nanos) {
-        let Some(moments) = self.moments.as_mut().filter(|moments| now >= moments.next_look())
-        else {
-            return;
-        };
-        let Some(servers) = self.world.servers() else { return };
-        let lines = servers.take_lines();
-        let leader = servers.latest_leader();
-        for mut wait in std::mem::take(&mut moments.waits) {
-            let nodes: Vec<NodeId> =
-                (0..self.workload.config.n).filter(|node| wait.watches(*node, leader)).collect();
-            let shown_by = nodes.into_iter().find(|node| match &wait.goal {
-                Goal::Trigger(Trigger::Log(words)) => {
-                    lines.iter().any(|(source, line)| source == node && has_words(line, words))
-                }
-                Goal::Trigger(Trigger::File(pattern)) => {
-                    let files = servers.files(*node, pattern);
-                    let before = wait.files.insert(*node, files.clone());
-                    before.is_some_and(|before| files.iter().any(|file| !before.contains(file)))
-                }
-                Goal::Rehearsal | Goal::Time => false,
-            });
-            let outcome = match (&wait.goal, shown_by) {
-                (Goal::Trigger(trigger), Some(node)) => {
-                    moments
-                        .named
-                        .entry(trigger.field().1.to_owned())
-                        .and_modify(|has_struck| *has_struck = true);
-                    moments.lacks_learned_strike &= wait.occasion.is_none();
-                    CueOutcome::Reached(node, trigger.clone())
-                }
-                _ if now < wait.until => {
-                    moments.learn(&wait, &lines, leader);
-                    moments.waits.push(wait);
-                    continue;
-                }
-                (Goal::Trigger(trigger), None) => {
-                    moments.forget(&wait, trigger.field().1);
-                    CueOutcome::Late
-                }
-                (Goal::Rehearsal, _) => CueOutcome::Late,
-                (Goal::Time, _) => {
-                    let previous = self.workload.nemesis[..wait.step.place].last();
-                    let is_over = previous.is_some_and(|fault| fault.kind.maintenance.is_some())
-                        && !servers.is_maintaining();
-                    if is_over { CueOutcome::Late } else { CueOutcome::Drawn }
-                }
-            };
-            self.nemesis.give_cue(&wait.step, outcome, now);
-        }
-        let pause = MILLISECOND.max(PAUSE_FACTOR * (self.world.now() - now));
-        moments.look_at = moments.waits.iter().map(|wait| wait.until).fold(now + pause, Nanos::min);
-    }
+    let pause = MILLISECOND.max(PAUSE_FACTOR * (runner.world.now() - now));
+    moments.look_at = moments.waits.iter().map(|wait| wait.until).fold(now + pause, Nanos::min);
 }

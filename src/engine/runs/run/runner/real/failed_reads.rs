@@ -2,12 +2,12 @@
 //! long as another node reads them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::DerefMut;
 
-use super::{Runner, Watch};
+use super::unrecorded::{back_off, invoke_unrecorded};
 use crate::model::client::{Action, Operation};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::run::RunError;
+use crate::runs::run::runner::{AnyWorld, Runner, Watch, ending};
 use crate::worlds::World;
 
 /// The number of keys whose readers are remembered.
@@ -68,23 +68,24 @@ impl ReadPaths {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
-    /// The nodes have as long as replicas have to converge.
-    pub(super) fn repeat_failed_reads(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
-        let Some(paths) = self.read_paths.take() else { return Ok(()) };
-        let (begun, limit) = (self.world.now(), self.longest_wait());
-        for (node, key) in paths.required() {
-            while let Some(error) =
-                self.invoke_unrecorded(node, Operation { key, action: Action::Read })?
-            {
-                let waited = self.world.now() - begun;
-                if waited >= limit || !watch(self.progress()) {
-                    self.timing.service.store.unreadable = Some((node, key, error));
-                    return Ok(());
-                }
-                self.back_off((waited, limit), "every node to serve reads again")?;
+/// The nodes have as long as replicas have to converge.
+pub(super) fn repeat_failed_reads(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    watch: Watch<'_>,
+) -> Result<(), RunError> {
+    let Some(paths) = runner.real.read_paths.take() else { return Ok(()) };
+    let (begun, limit) = (runner.world.now(), ending::longest_wait(runner));
+    for (node, key) in paths.required() {
+        while let Some(error) =
+            invoke_unrecorded(runner, node, Operation { key, action: Action::Read })?
+        {
+            let waited = runner.world.now() - begun;
+            if waited >= limit || !watch(runner.progress()) {
+                runner.evidence.timing.service.store.unreadable = Some((node, key, error));
+                return Ok(());
             }
+            back_off(runner, (waited, limit), "every node to serve reads again")?;
         }
-        Ok(())
     }
+    Ok(())
 }

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 
 use quorate_checker::EventKind;
 
-use super::phase::Phase;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::protocol::{Key, NodeId, NodeSet};
+use crate::runs::run::runner::phase::Phase;
 use crate::support::text::warn_once;
 use crate::support::time::Nanos;
 

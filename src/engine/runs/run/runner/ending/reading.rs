@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::EventKind;
 
-use super::acknowledged::Acknowledged;
-use super::phase::Phase;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::protocol::{Key, NodeId, NodeSet, Value};
+use crate::runs::run::runner::acknowledged::Acknowledged;
+use crate::runs::run::runner::phase::Phase;
 use crate::support::time::Nanos;
 
 /// Attempts per read.

@@ -4,18 +4,17 @@
 //! either direction.
 
 use std::collections::BTreeSet;
-use std::ops::DerefMut;
 
-use super::{Runner, Worker};
 use crate::model::client::Action;
 use crate::model::nemesis::{Change, Link, StoreEvent};
 use crate::model::protocol::{NodeId, NodeSet, Object};
 use crate::model::runbook::Runbook;
 use crate::runs::experiments::strict_quorums;
+use crate::runs::run::runner::{AnyWorld, Runner, Worker};
 use crate::runs::timing::{Replicas, Shortfall};
 use crate::support::time::{MILLISECOND, Nanos};
 use crate::workloads::RunSpec;
-use crate::worlds::{Target, World};
+use crate::worlds::Target;
 
 /// A signal takes a moment to reach all threads of a node.
 const SIGNAL_TIME: Nanos = 100 * MILLISECOND;
@@ -141,41 +140,41 @@ impl Reach {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, W> {
-    /// The operation of this worker has succeeded.
-    pub(super) fn check_reach(&mut self, worker: Worker, now: Nanos) {
-        let Some((reach, real)) = self.reach.as_ref().zip(self.workload.real()) else { return };
-        let Worker { node, operation, begun, call, .. } = worker;
-        // Partitions spare clients, and these may ask any node.
-        let may_roam = real.spec.clients.program.is_some()
-            || real.spec.observed.was_redirected.get().is_some();
-        let running = reach.running(begun);
-        let reachable = if may_roam { running } else { reach.connected(node, begun) };
-        let store = &mut self.timing.service.store;
-        if reachable != reach.nodes && self.recorder.keeps_history() {
-            store.replicas_by_call.insert(call, Replicas::Reachable(reachable));
-        }
-        let declared = match operation.action {
-            Action::Read => reach.quorums[0],
-            Action::Write(_) => reach.quorums[1],
-            _ => return,
-        };
-        if usize::from(reachable.len()) >= declared {
-            return;
-        }
-        let needs_partition = usize::from(running.len()) >= declared;
-        let kind = (operation.action != Action::Read, needs_partition);
-        let first = Shortfall {
-            operation,
-            node,
-            time: begun..now,
-            reachable,
-            declared,
-            needs_partition,
-            count: 0,
-        };
-        store.shortfalls.entry(kind).or_insert(first).count += 1;
+/// The operation of this worker has succeeded.
+pub(super) fn check_reach(runner: &mut Runner<'_, impl AnyWorld>, worker: Worker, now: Nanos) {
+    let Some((reach, real)) = runner.real.reach.as_ref().zip(runner.workload.real()) else {
+        return;
+    };
+    let Worker { node, operation, begun, call, .. } = worker;
+    // Partitions spare clients, and these may ask any node.
+    let may_roam =
+        real.spec.clients.program.is_some() || real.spec.observed.was_redirected.get().is_some();
+    let running = reach.running(begun);
+    let reachable = if may_roam { running } else { reach.connected(node, begun) };
+    let store = &mut runner.evidence.timing.service.store;
+    if reachable != reach.nodes && runner.recorder.keeps_history() {
+        store.replicas_by_call.insert(call, Replicas::Reachable(reachable));
     }
+    let declared = match operation.action {
+        Action::Read => reach.quorums[0],
+        Action::Write(_) => reach.quorums[1],
+        _ => return,
+    };
+    if usize::from(reachable.len()) >= declared {
+        return;
+    }
+    let needs_partition = usize::from(running.len()) >= declared;
+    let kind = (operation.action != Action::Read, needs_partition);
+    let first = Shortfall {
+        operation,
+        node,
+        time: begun..now,
+        reachable,
+        declared,
+        needs_partition,
+        count: 0,
+    };
+    store.shortfalls.entry(kind).or_insert(first).count += 1;
 }
 
 #[cfg(test)]

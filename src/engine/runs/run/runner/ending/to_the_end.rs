@@ -4,10 +4,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use quorate_checker::EventKind;
 
-use super::phase::Phase;
 use crate::model::client::{Action, Operation, Response, Version};
 use crate::model::protocol::{Key, NodeId, Object};
 use crate::runs::run::NodeAssignment;
+use crate::runs::run::runner::phase::Phase;
 use crate::support::time::Nanos;
 
 /// A client considers itself at the end after this many empty results in a row.
@@ -35,7 +35,7 @@ struct Reader {
 }
 
 /// Every client dequeues from every queue until it is empty, or reads every log from its start.
-pub(super) struct Ending {
+pub(super) struct ReadingToTheEnd {
     object: Object,
     nodes: u16,
     readers: Vec<Reader>,
@@ -43,7 +43,7 @@ pub(super) struct Ending {
     ended: BTreeSet<Key>,
 }
 
-impl Ending {
+impl ReadingToTheEnd {
     /// Creates the phase for `clients` clients and the objects `keys`.
     pub(super) fn new(object: Object, keys: &[Key], clients: u32, nodes: u16) -> Self {
         let left: VecDeque<Left> =
@@ -62,7 +62,7 @@ impl Ending {
     }
 }
 
-impl Phase for Ending {
+impl Phase for ReadingToTheEnd {
     fn next(&mut self, worker: u32) -> Option<(NodeId, Operation)> {
         let Reader { node, left, .. } = self.readers.get(worker as usize)?;
         let Left { key, offset, .. } = *left.front()?;
