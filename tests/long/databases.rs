@@ -7,8 +7,15 @@ use crate::program::quorate;
 use crate::size::{all_or_each, full_or};
 
 /// The guarantees of registers, the weakest first.
-const GUARANTEES: [&str; 6] =
-    ["nothing", "eventual", "sequential", "weakly-regular", "regular", "linearizable"];
+const GUARANTEES: [&str; 7] = [
+    "nothing",
+    "eventual",
+    "strong-eventual",
+    "sequential",
+    "weakly-regular",
+    "regular",
+    "linearizable",
+];
 
 /// The runs of a night. A shorter campaign may be inconclusive, since faults stop the cluster in many of its runs.
 const RUNS: u32 = 200;

@@ -186,8 +186,13 @@ fn etcd_loses_nothing_in_power_failures() {
 
 #[test]
 fn nats_loses_acknowledged_writes_in_power_failures() {
-    if has(POWER_FAILURES) {
-        is_not_linearizable("nats", "nats-power");
+    if has(POWER_FAILURES) && is_there("nats") {
+        until_shown(|| {
+            let (run, called) = Run::of("nats", "nats-power", "--until-violation");
+            // Servers that all lose unsynced data may not serve the stream again, and then no read can show the loss.
+            or_miss(!called.out.starts_with("✗ Did not recover"), &called.out)?;
+            run.shows_anomaly(called)
+        });
     }
 }
 
