@@ -40,4 +40,4 @@ pub mod compat;
 #[doc(inline)]
 pub use compat::paths::*;
 #[doc(hidden)]
-pub use quorate_engine::support::memory::limit_arenas;
+pub use quorate_platform::memory::limit_arenas;

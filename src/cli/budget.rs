@@ -3,8 +3,8 @@
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
 use quorate_checker::{Budget, Cancel};
-use quorate_engine::runs::source::limit_reading;
-use quorate_engine::support::memory::Memory;
+use quorate_platform::memory::Memory;
+use quorate_runs::source::limit_reading;
 
 #[derive(Debug, Clone, Args)]
 struct Given {

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use quorate_engine::databases::live::Existing;
-use quorate_engine::workloads::{File, WorkloadError};
+use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::workloads::{File, WorkloadError};
 
 /// The files of `workloads/`, by their path in the repository.
 const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/workloads.rs"));

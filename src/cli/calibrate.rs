@@ -4,23 +4,22 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::Args;
-use quorate_engine::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
-use quorate_engine::campaigns::torture::live::LiveCampaign;
-use quorate_engine::campaigns::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
-use quorate_engine::model::protocol::Mutant;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
-use quorate_engine::workloads::{File, RunSpec};
+use quorate_harness::protocol::Mutant;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{Nanos, SECOND, parse_duration};
+use quorate_knowledge::workloads::{File, RunSpec};
 use quorate_output::report::{calibrated, calibrated_json};
+use quorate_runs::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
+use quorate_runs::campaigns::torture::live::LiveCampaign;
+use quorate_runs::campaigns::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
 
 use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
-use super::live;
 use super::number::{number, number_in};
 use super::output::OutputArgs;
 use super::progress::Progress;
 use super::workloads::load;
-use super::{Exit, find_named};
+use super::{Exit, find_named, live};
 
 /// The workloads calibrated by default, all of which guarantee linearizability.
 const STANDARD: &[(&str, &str)] = &[
@@ -65,7 +64,7 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX))]
     runs: Option<u64>,
     /// Maximum number of simulated runs for a bug that is not caught (default: 1000).
-    #[arg(long, alias = quorate_engine::compat::names::MAX_RUNS, value_name = "COUNT", value_parser = number::<u64>)]
+    #[arg(long, alias = quorate_harness::compat::names::MAX_RUNS, value_name = "COUNT", value_parser = number::<u64>)]
     max_runs: Option<u64>,
     /// Number of operations per simulated run (default: 1000).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]

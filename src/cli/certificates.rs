@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use quorate_engine::worlds::node::tls::issue;
+use quorate_nodes::embedded::tls::issue;
 
 use super::{Exit, print};
 

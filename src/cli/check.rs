@@ -11,22 +11,21 @@ use quorate_checker::{
     Assessment, Budget, Caveat, Conclusion, Decision, Engine, Finding, Gap, Isolation, KeyResult,
     LoadedHistory, Object, Syntax, Verdict,
 };
-use quorate_engine::runs::judge::{
-    CheckedFiles, CheckedProperty, Examined, Headline, Mark, Until, combined, examine,
-    named_anomalies,
-};
-use quorate_engine::runs::source::client_logs;
-use quorate_engine::runs::store::RunDir;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::support::wording::and_more;
-use quorate_engine::workloads::NamedAnomaly;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_harness::support::wording::and_more;
+use quorate_knowledge::workloads::NamedAnomaly;
 use quorate_output::report::{
     self, StalenessResult, conditions, counted, documents_json, explanation, isolation_levels,
     keys_json, other_violations, wrap,
 };
+use quorate_runs::judge::{
+    CheckedFiles, CheckedProperty, Examined, Headline, Mark, Until, combined, examine,
+    named_anomalies,
+};
+use quorate_runs::source::client_logs;
+use quorate_runs::store::RunDir;
 use serde_json::{Value, json};
 
-use super::Exit;
 use super::budget::BudgetArgs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
 use super::files::{Kind, OutputFile, after_verdict};
@@ -37,8 +36,8 @@ use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::recorded_run::RecordedRun;
 use super::source::{Loaded, load};
-use super::stream;
 use super::vocabulary::Retyped;
+use super::{Exit, stream};
 
 const EXAMPLES: &str = "Examples:
   quorate check store/*/history.jsonl
@@ -250,7 +249,7 @@ impl Results {
         let summary = (self.files.count() > 0).then(|| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.files.count() > 1
             && !args.separately
-            && args.files.iter().all(|path| quorate_engine::runs::source::run_of(path).is_none());
+            && args.files.iter().all(|path| quorate_runs::source::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
         let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
         let is_out_of_budget = over.is_none() && self.files.is_out_of_budget();

@@ -6,8 +6,8 @@ use std::slice;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use quorate_checker::{Assessment, Consistency, Decision, Finding, Isolation, KeyResult, Verdict};
-use quorate_engine::runs::judge::Examined;
 use quorate_output::report::{counted, explanation, key_of_consistency};
+use quorate_runs::judge::Examined;
 use serde_json::{Value, json};
 
 use super::check::{COUNTEREXAMPLES_MAX, keys_text};

@@ -8,20 +8,18 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
+use quorate_knowledge::cluster::site::Location;
+use quorate_knowledge::cluster::{Deployment, Platform, Replication};
+use quorate_knowledge::databases::live::{Existing, RealCluster};
+use quorate_knowledge::databases::settings::{DatabaseConfig, System};
+use quorate_knowledge::databases::{MODELLED_SYSTEMS, settings_of};
+use quorate_knowledge::explain::{Checkout, Options};
+use quorate_knowledge::manifests;
+use quorate_knowledge::workloads::{File, Target};
+use quorate_output::report::wrap;
+
 pub(super) use lists::{Factors, Vocabulary};
 pub(super) use own::{is_server_file, refuse_lists};
-use quorate_engine::cluster::Deployment;
-use quorate_engine::cluster::Platform;
-use quorate_engine::cluster::Replication;
-use quorate_engine::cluster::site::Location;
-use quorate_engine::databases::live::{Existing, RealCluster};
-use quorate_engine::databases::settings::{DatabaseConfig, System};
-use quorate_engine::databases::{MODELLED_SYSTEMS, settings_of};
-use quorate_engine::explain::{Checkout, Options};
-use quorate_engine::manifests;
-use quorate_engine::workloads::File;
-use quorate_engine::worlds::Target;
-use quorate_output::report::wrap;
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
@@ -87,12 +85,12 @@ fn read(path: &Path) -> Result<(String, String)> {
         // A list of settings makes a deployment of the same files several times.
         static INPUT: OnceLock<String> = OnceLock::new();
         let read = || {
-            quorate_engine::support::text::read_from(std::io::stdin())
+            quorate_harness::support::text::read_from(std::io::stdin())
                 .map(|text| INPUT.get_or_init(|| text))
         };
         INPUT.get().map_or_else(read, Ok).cloned()
     } else {
-        quorate_engine::support::text::read(path)
+        quorate_harness::support::text::read(path)
     };
     let text = text.with_context(|| format!("cannot read {name}"))?;
     Ok((name, text))
@@ -421,8 +419,8 @@ impl DatabaseArgs {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-    use quorate_engine::databases::settings::DatabaseSettings;
-    use quorate_engine::model::promise::{Hazards, keeps_acknowledged};
+    use quorate_harness::promise::{Hazards, keeps_acknowledged};
+    use quorate_knowledge::databases::settings::DatabaseSettings;
 
     use super::*;
 

@@ -4,16 +4,18 @@ use std::path::Path;
 
 use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
-use quorate_engine::campaigns::recommend::{Candidate, rank};
-use quorate_engine::cluster::Deployment;
-use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::explain::{Asked, Conclusion, Lint, Options, Question, Review, Search, Unmet};
-use quorate_engine::runs::judge::gate;
-use quorate_engine::workloads::{Caveats, RunSpec};
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::databases::settings::DatabaseConfig;
+use quorate_knowledge::explain::{
+    Asked, Conclusion, Lint, Options, Question, Review, Search, Unmet,
+};
+use quorate_knowledge::workloads::{Caveats, RunSpec};
 use quorate_output::report::{
     Document, Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements,
     skipped_junit, steps_text, unmet_in_simulation, wrap,
 };
+use quorate_runs::campaigns::recommend::{Candidate, rank};
+use quorate_runs::judge::gate;
 
 use super::Exit;
 use super::database::{DatabaseArgs, assignment};

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use quorate_engine::worlds::live::{Leftover, remove_left_behind, remove_registers};
-use quorate_engine::worlds::machine::{features, syncs_per_second};
+use quorate_nodes::live::{Leftover, remove_left_behind, remove_registers};
+use quorate_nodes::machine::{features, syncs_per_second};
 use quorate_output::report::entry_at;
 use serde_json::json;
 

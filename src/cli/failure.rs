@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-use quorate_engine::databases::live::Existing;
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
+use quorate_knowledge::databases::live::Existing;
 use serde_json::json;
 
 use super::{Exit, print_aside, print_json};

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use quorate_checker::{Budget, Format, HistoryOptions};
-use quorate_engine::campaigns::nightly::FINDINGS;
-use quorate_engine::model::promise::Condition;
-use quorate_engine::runs::judge::{Headline, read_as};
-use quorate_engine::runs::store::{FAILURE, RunDir};
-use quorate_engine::support::escape::shell_path;
-use quorate_engine::support::extra;
+use quorate_harness::promise::Condition;
+use quorate_harness::support::escape::shell_path;
 use quorate_output::report::{Subject, VerdictFile};
+use quorate_runs::campaigns::nightly::FINDINGS;
+use quorate_runs::judge::{Headline, read_as};
+use quorate_runs::store::{FAILURE, RunDir};
+use quorate_runs::support::extra;
 
 use super::report::{of_history, of_run, save_page};
 use super::workloads::load;
@@ -50,7 +50,7 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
     let is_shown =
         workload.promise().condition == Condition::Linearizable && !result.violations.is_empty();
     let has_node_failed = stored.as_ref().map_or_else(
-        || quorate_engine::compat::run::is_node_failure(&failure),
+        || quorate_knowledge::compat::run::is_node_failure(&failure),
         |stored| stored.verdict.is_none(),
     );
     if !is_shown || has_node_failed {

@@ -2,9 +2,9 @@
 
 use anyhow::{Result, bail};
 use clap::Args;
-use quorate_engine::databases::live::{Existing, Volume};
-use quorate_engine::workloads::{File, RunSpec};
-use quorate_engine::worlds::live::Fit;
+use quorate_knowledge::databases::live::{Existing, Volume};
+use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_nodes::live::Fit;
 use quorate_output::report::entry;
 
 #[derive(Debug, Clone, Copy, Args)]

@@ -1,13 +1,14 @@
 //! Graceful stops on SIGINT, SIGTERM, a time limit or a lack of memory. A second signal exits immediately.
 
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use quorate_checker::Cancel;
-use quorate_engine::support::memory::{MIB, Memory, show_bytes};
+use quorate_platform::memory::{MIB, Memory, show_bytes};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::Exit;

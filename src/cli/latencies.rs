@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
-use quorate_engine::model::latency::LatencyMatrix;
-use quorate_engine::model::protocol::NodeId;
-use quorate_engine::model::quorum::{NodeSet, Zone};
-use quorate_engine::model::topology::some_of;
-use quorate_engine::support::text::{self, warn_once};
-use quorate_engine::support::time::{MILLISECOND, parse_duration};
-use quorate_engine::workloads::RunSpec;
+use quorate_harness::latency::LatencyMatrix;
+use quorate_harness::protocol::NodeId;
+use quorate_harness::quorum::{NodeSet, Zone};
+use quorate_harness::support::text::{self, warn_once};
+use quorate_harness::support::time::{MILLISECOND, parse_duration};
+use quorate_knowledge::topology::some_of;
+use quorate_knowledge::workloads::RunSpec;
 
 /// Reads a file of round-trip times. In place of a file, a time such as `40ms` stands for all links.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {

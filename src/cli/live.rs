@@ -6,15 +6,14 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use quorate_checker::Cancel;
-use quorate_engine::campaigns::torture::live::{
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_knowledge::workloads::{Aspect, RunSpec, Target};
+use quorate_nodes::live::{enter_own_mounts, missing_for_own_disks};
+use quorate_output::report::counted;
+use quorate_runs::campaigns::torture::live::{
     ISSUE, Limits, LiveCampaign, can_run_in_parallel, cores_per_cluster,
 };
-use quorate_engine::campaigns::torture::{CampaignStore, Group, Plan, Row, Tally};
-use quorate_engine::support::time::{Nanos, show_duration};
-use quorate_engine::workloads::{Aspect, RunSpec};
-use quorate_engine::worlds::Target;
-use quorate_engine::worlds::live::{enter_own_mounts, missing_for_own_disks};
-use quorate_output::report::counted;
+use quorate_runs::campaigns::torture::{CampaignStore, Group, Plan, Row, Tally};
 
 use super::progress::Progress;
 use super::run::this_program;

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Error, Result, bail};
 use clap::Args;
-use quorate_engine::cluster::site::Location;
-use quorate_engine::databases::live::Existing;
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::support::escape::shell_word;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::workloads::File;
-use quorate_engine::worlds::live::{Found, Search, current_context};
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::escape::shell_word;
+use quorate_harness::support::time::Nanos;
+use quorate_knowledge::cluster::site::Location;
+use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::workloads::File;
+use quorate_nodes::live::{Found, Search, current_context};
 
 use super::connect::TlsArgs;
 use super::interrupt::{Interrupt, any_stop};

@@ -2,14 +2,14 @@
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_engine::databases::live::{Existing, Mode, Modes, RealCluster};
-use quorate_engine::support::escape;
-use quorate_engine::support::leftovers::TempDir;
-use quorate_engine::support::statistics::select_quantile;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::support::wording::millis;
-use quorate_engine::workloads::{self, Overrides};
-use quorate_engine::worlds::live::{NodeLatencies, RunPaths, measure as measure_nodes};
+use quorate_harness::support::escape;
+use quorate_harness::support::statistics::select_quantile;
+use quorate_harness::support::time::Nanos;
+use quorate_harness::support::wording::millis;
+use quorate_knowledge::databases::live::{Existing, Mode, Modes, RealCluster};
+use quorate_knowledge::workloads::{self, Overrides};
+use quorate_nodes::live::{NodeLatencies, RunPaths, measure as measure_nodes};
+use quorate_platform::leftovers::TempDir;
 use serde_json::json;
 
 use super::Exit;
@@ -151,7 +151,7 @@ fn save(path: &OutputFile, from: &str, zones: &[String], measured: &[NodeLatenci
     const HEADER: &str = "from,to,rtt_ms";
     let in_file = || path.display().to_string();
     let old = if path.is_file() {
-        quorate_engine::support::text::read(path).with_context(in_file)?
+        quorate_harness::support::text::read(path).with_context(in_file)?
     } else {
         String::new()
     };
@@ -226,7 +226,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
             json!({ "count": times.len(), "p50": p50, "p99": p99 })
         };
         let node = |((node, zone), seen): (
-            (&quorate_engine::databases::live::Address, &String),
+            (&quorate_knowledge::databases::live::Address, &String),
             &NodeLatencies,
         )| {
             json!({

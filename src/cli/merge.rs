@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_engine::campaigns::compare::shards::StoredShard;
-use quorate_engine::campaigns::nightly::{
+use quorate_harness::support::sort::StableSort as _;
+use quorate_platform::leftovers::TempDir;
+use quorate_runs::campaigns::compare::shards::StoredShard;
+use quorate_runs::campaigns::nightly::{
     About, Campaign, Regressions, copy_tree, ensure_manifest, with_way_out,
 };
-use quorate_engine::campaigns::torture::live::pass_on_schedules;
-use quorate_engine::campaigns::torture::{
+use quorate_runs::campaigns::torture::live::pass_on_schedules;
+use quorate_runs::campaigns::torture::{
     CampaignManifest, CampaignStore, Stop, Tally, failures, merge_salvaged, read_manifest,
     read_workloads,
 };
-use quorate_engine::support::leftovers::TempDir;
-use quorate_engine::support::sort::StableSort as _;
 
 use super::Exit;
 use super::compare::{ReportArgs, merge_shards};

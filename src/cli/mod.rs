@@ -78,10 +78,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
-use quorate_engine::compat;
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::support::{escape, version};
+use quorate_harness::compat::release::Release;
+use quorate_harness::support::escape;
 use quorate_output::report::set_columns;
+use quorate_runs::compat;
+use quorate_runs::judge::Headline;
+use quorate_runs::support::version;
 use serde::Serialize;
 use tracing_subscriber::prelude::*;
 
@@ -260,7 +262,7 @@ pub fn main() -> ExitCode {
 }
 
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
-    compat::release::Release::check_asked().map_err(anyhow::Error::msg)?;
+    Release::check_asked().map_err(anyhow::Error::msg)?;
     files::check_outputs(matches)?;
     match command {
         Command::Run(args) => run::run(&args),

@@ -1,12 +1,12 @@
 //! Lets all options take names in any letter case, and lists with spaces around their commas. A repeated option takes its last value.
 //!
-//! Names that clap does not know are looked up by [`quorate_engine::model::protocol::named`] and [`find_named`], which are as lenient.
+//! Names that clap does not know are looked up by [`quorate_harness::protocol::named`] and [`find_named`], which are as lenient.
 
 use std::convert::Infallible;
 
 use clap::builder::ValueParser;
 use clap::{Arg, Command};
-use quorate_engine::model::protocol::find_by_name;
+use quorate_harness::protocol::find_by_name;
 
 /// Options whose names are kept as text, and compared before they are looked up.
 const IN_LOWER_CASE: [&str; 2] = ["protocol", "nemesis"];

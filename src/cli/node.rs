@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_engine::model::latency::Latency;
-use quorate_engine::model::protocol::NodeId;
-use quorate_engine::support::process::die_with;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::workloads::RunSpec;
-use quorate_engine::worlds::node::{self, DiskSettings, NodeSettings};
+use quorate_harness::latency::Latency;
+use quorate_harness::protocol::NodeId;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::RunSpec;
+use quorate_nodes::embedded::{self, DiskSettings, NodeSettings};
+use quorate_platform::process::die_with;
 
 use super::Exit;
 
@@ -114,9 +114,9 @@ pub(super) fn node(args: &NodeArgs) -> Result<Exit> {
     let workload = super::workloads::load(&args.workload)?.to_simulated_spec()?;
     let settings = args.settings(&workload)?;
     let done = match &args.certificates {
-        Some(dir) => node::run_with_tls(&settings, dir, &workload.node_names),
+        Some(dir) => embedded::run_with_tls(&settings, dir, &workload.node_names),
         None if workload.live.tls => bail!("network.tls = true; expected --certificates DIR"),
-        None => node::run(&settings),
+        None => embedded::run(&settings),
     };
     done.with_context(|| format!("node {}", args.node))?;
     Ok(Exit::AsExpected)

@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use quorate_engine::model::protocol::within_a_month;
-use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_harness::protocol::within_a_month;
+use quorate_harness::support::time::{Nanos, parse_duration};
 
 /// Suffixes and their factors.
 const FACTORS: [(char, i128); 3] = [('k', 1_000), ('m', 1_000_000), ('g', 1_000_000_000)];

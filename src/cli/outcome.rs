@@ -6,19 +6,19 @@ use std::time::{Duration, Instant};
 use anyhow::{Error, Result};
 use clap::Args;
 use quorate_checker::Cancel;
-use quorate_engine::campaigns::nightly::{
-    Campaign, Change, Concluded, FINDINGS, Night, OfWorkload, no_time,
-};
-use quorate_engine::campaigns::torture::{self, CampaignStore, FLOOD, Group, StoredRows, live};
-use quorate_engine::compat::json::to_json;
-use quorate_engine::runs::judge::Mark;
-use quorate_engine::support::escape::markdown_block;
-use quorate_engine::support::time::show_duration;
-use quorate_engine::workloads::RunSpec;
+use quorate_harness::support::escape::markdown_block;
+use quorate_harness::support::time::show_duration;
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{
     NightReport, Rank, Required, Screen, campaign_json, campaign_markdown, campaign_screen, entry,
     episodes_screen, near_misses_text, scope_screen, wrap,
 };
+use quorate_runs::campaigns::nightly::{
+    Campaign, Change, Concluded, FINDINGS, Night, OfWorkload, no_time,
+};
+use quorate_runs::campaigns::torture::{self, CampaignStore, FLOOD, Group, StoredRows, live};
+use quorate_runs::compat::json::to_json;
+use quorate_runs::judge::Mark;
 use serde_json::{Value as Json, json};
 
 use super::interrupt::Interrupt;

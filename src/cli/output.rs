@@ -3,11 +3,11 @@
 use std::io;
 
 use clap::Args;
-use quorate_engine::compat::json::to_json;
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::support::escape;
-use quorate_engine::workloads::Caveats;
+use quorate_harness::support::escape;
+use quorate_knowledge::workloads::Caveats;
 use quorate_output::report::Document;
+use quorate_runs::compat::json::to_json;
+use quorate_runs::judge::Headline;
 use serde::Serialize;
 
 use super::files::{Kind, OutputFile};

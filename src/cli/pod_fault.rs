@@ -2,7 +2,7 @@
 
 use anyhow::{Error, Result};
 use clap::Args;
-use quorate_engine::worlds::live::PodFault;
+use quorate_nodes::live::PodFault;
 
 use super::{Exit, print};
 

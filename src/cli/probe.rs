@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Error, Result, bail};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args};
-use quorate_engine::runs::probe::{Plan, Probed, SEED};
-use quorate_engine::runs::store::{RunDir, RunInfo};
-use quorate_engine::support::extra;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::workloads::Overrides;
-use quorate_engine::worlds::live::{RunPaths, enter_own_mounts};
-use quorate_engine::worlds::{Target, WorldKind};
+use quorate_harness::support::time::Nanos;
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::workloads::{Overrides, Target};
+use quorate_nodes::live::{RunPaths, enter_own_mounts};
 use quorate_output::report::{ProbeReport, entry};
+use quorate_runs::probe::{Plan, Probed, SEED};
+use quorate_runs::store::{RunDir, RunInfo};
+use quorate_runs::support::extra;
 
 use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
@@ -217,7 +217,7 @@ fn carry_out(
 ) -> Result<Probed> {
     let name = &plan.name();
     if plan.workload.target.is_existing() {
-        quorate_engine::support::text::warn_once(&format!("the plan: {}", plan.steps().join(" ")));
+        quorate_harness::support::text::warn_once(&format!("the plan: {}", plan.steps().join(" ")));
     }
     let dir = RunDir::create(&args.store, name, &RunInfo::begin(world, SEED))?;
     let paths = RunPaths {

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 
 use super::print_aside;
 

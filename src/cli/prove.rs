@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use quorate_engine::campaigns::prove::{
+use quorate_harness::promise::Condition;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_harness::support::wording::plural;
+use quorate_harness::uses::Method;
+use quorate_knowledge::explain::Options;
+use quorate_knowledge::guarantee::RequiredModel;
+use quorate_knowledge::workloads::{Expectation, File, Overrides, RunSpec};
+use quorate_output::report::{configuration, counted, entry, wrap};
+use quorate_runs::campaigns::prove::{
     self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
 };
-use quorate_engine::explain::Options;
-use quorate_engine::guarantee::RequiredModel;
-use quorate_engine::model::promise::Condition;
-use quorate_engine::model::uses::Method;
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::support::wording::plural;
-use quorate_engine::workloads::{Expectation, File, Overrides, RunSpec};
-use quorate_output::report::{configuration, counted, entry, wrap};
+use quorate_runs::judge::Headline;
 use serde_json::{Value, json};
 
 use super::Exit;
@@ -143,7 +143,7 @@ impl ProveArgs {
                 ExplorationPlan::OPS_MAX
             );
         }
-        let room = quorate_engine::support::memory::Memory::room_at_once_now().unwrap_or(u64::MAX);
+        let room = quorate_platform::memory::Memory::room_at_once_now().unwrap_or(u64::MAX);
         let bounds = Bounds {
             crashes: self.crashes,
             duplicates: self.duplicates,

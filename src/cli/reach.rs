@@ -1,8 +1,8 @@
 //! Names the nodes that faults can reach, before the first one. Others may depend on these nodes.
 
-use quorate_engine::databases::live::{Address, Existing};
-use quorate_engine::support::text::warn_once;
-use quorate_engine::workloads::RunSpec;
+use quorate_harness::support::text::warn_once;
+use quorate_knowledge::databases::live::{Address, Existing};
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::counted;
 
 /// Names the nodes of a cluster that already runs, and marks those that only discovery has found.

@@ -8,9 +8,9 @@ use quorate_checker::{
     Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, ReadOptions,
     Syntax,
 };
-use quorate_engine::runs::judge::read_as;
-use quorate_engine::runs::source::run_of;
-use quorate_engine::support::escape::shell_word;
+use quorate_harness::support::escape::shell_word;
+use quorate_runs::judge::read_as;
+use quorate_runs::source::run_of;
 
 use super::find_named;
 use super::workloads::load;

@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use anyhow::{Error, Result, bail};
 use clap::Args;
-use quorate_engine::campaigns::compare::verdict::Compared;
-use quorate_engine::campaigns::compare::{
+use quorate_harness::compat::release::Release;
+use quorate_harness::promise::Condition;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::guarantee::{Question, RequiredModel};
+use quorate_knowledge::topology::Domain;
+use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
+use quorate_runs::campaigns::compare::verdict::Compared;
+use quorate_runs::campaigns::compare::{
     Benchmark, Comparison, ComparisonPlan, FaultScenario, Length, Rates,
 };
-use quorate_engine::campaigns::recommend::{
+use quorate_runs::campaigns::recommend::{
     Candidate, Ranked, Recommendation, Requirements, candidates_of, rank,
 };
-use quorate_engine::cluster::Deployment;
-use quorate_engine::compat::release::Release;
-use quorate_engine::guarantee::{Question, RequiredModel};
-use quorate_engine::model::promise::Condition;
-use quorate_engine::model::topology::Domain;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
 
 use super::Exit;
 use super::compare::{MeasuringArgs, measure_levels};

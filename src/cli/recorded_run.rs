@@ -5,12 +5,12 @@ use std::fs;
 use std::path::Path;
 
 use quorate_checker::{Gap, Verdict};
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::runs::record::gaps_beside;
-use quorate_engine::runs::source::run_of;
-use quorate_engine::runs::store::FAILURE;
-use quorate_engine::workloads::Caveats;
+use quorate_knowledge::workloads::Caveats;
 use quorate_output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
+use quorate_runs::judge::Headline;
+use quorate_runs::record::gaps_beside;
+use quorate_runs::source::run_of;
+use quorate_runs::store::FAILURE;
 
 const HISTORY: &str = "history.jsonl";
 

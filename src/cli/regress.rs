@@ -8,20 +8,19 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::Cancel;
-use quorate_engine::campaigns::nightly::{
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::workloads::{File, Overrides, RunSpec, Target};
+use quorate_output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
+use quorate_runs::campaigns::nightly::{
     FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
     warn_of_deleted_findings,
 };
-use quorate_engine::campaigns::torture::Plan;
-use quorate_engine::campaigns::torture::live::{
+use quorate_runs::campaigns::torture::Plan;
+use quorate_runs::campaigns::torture::live::{
     LiveCampaign, can_run_in_parallel, impossible_faults,
 };
-use quorate_engine::databases::live::Existing;
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::workloads::{File, Overrides, RunSpec};
-use quorate_engine::worlds::Target;
-use quorate_output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
 use serde_json::json;
 
 use super::connect::discover_for_test;

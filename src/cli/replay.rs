@@ -6,13 +6,14 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_engine::runs::judge::Mark;
-use quorate_engine::runs::record::Recorder;
-use quorate_engine::runs::replay::{self, Replayed};
-use quorate_engine::runs::run::simulate_with;
-use quorate_engine::runs::store::{Compared, Comparison, RunDir, RunInfo};
-use quorate_engine::worlds::{WorldKind, sim};
+use quorate_harness::simulator;
+use quorate_harness::world::WorldKind;
 use quorate_output::report::wrap;
+use quorate_runs::judge::Mark;
+use quorate_runs::record::Recorder;
+use quorate_runs::replay::{self, Replayed};
+use quorate_runs::run::simulate_with;
+use quorate_runs::store::{Compared, Comparison, RunDir, RunInfo};
 use serde_json::json;
 
 use super::Exit;
@@ -62,7 +63,7 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
             "headline": headline,
             "same": headline.mark == Mark::Holds,
             "seed": info.seed,
-            "simulator": { "recorded": build.simulator, "replayed": sim::REVISION },
+            "simulator": { "recorded": build.simulator, "replayed": simulator::REVISION },
             "check": checked.as_ref().map(|Checked { headline, json, .. }| {
                 let mut json = json.clone();
                 json["headline"] = json!(headline);
@@ -104,7 +105,7 @@ fn repeat(dir: &RunDir, info: &RunInfo, quiet: bool) -> Result<Compared> {
     let lines = Cell::new(0);
     let mut file = Counting { out: &mut comparison, lines: &lines };
     let recorder = Recorder::new(Some(&mut file)).only_to_file();
-    simulate_with(&workload, info.seed, recorder, sim::Detail::History, &mut |now| {
+    simulate_with(&workload, info.seed, recorder, simulator::Detail::History, &mut |now| {
         progress.set(now.permille(&workload.clients));
         // What a stopped run did not wait for may take days.
         !decided.get() && info.stopped_at.is_none_or(|at| lines.get() < u64::from(at))

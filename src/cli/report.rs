@@ -10,17 +10,17 @@ use clap::Args;
 use quorate_checker::{
     Assessment, Budget, Certificate, Format, HistoryOptions, KeyResult, ReadOptions, Verdict,
 };
-use quorate_engine::campaigns::nightly::{FINDINGS, Trend, has_nights};
-use quorate_engine::runs::judge::{CheckedProperty, Headline, Until, combined, examine};
-use quorate_engine::runs::source::ensure_readable_twice;
-use quorate_engine::runs::store::{RunDir, RunInfo, replace};
-use quorate_engine::support::escape::shell_path;
-use quorate_engine::worlds::WorldKind;
+use quorate_harness::support::escape::shell_path;
+use quorate_harness::world::WorldKind;
 use quorate_output::report::{
     Contexts, Document, ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile,
     behind, conditions, diagram_count, fit, href, isolation_levels, junit, markdown, one_line,
     page_with, plots, runs_junit, runs_page, trend_page,
 };
+use quorate_runs::campaigns::nightly::{FINDINGS, Trend, has_nights};
+use quorate_runs::judge::{CheckedProperty, Headline, Until, combined, examine};
+use quorate_runs::source::ensure_readable_twice;
+use quorate_runs::store::{RunDir, RunInfo, replace};
 
 use super::budget::BudgetArgs;
 use super::files::{Kind, OutputFile, is_same_file};
@@ -303,7 +303,7 @@ pub(super) fn write_into(
     #[cfg(not(feature = "png"))]
     tracing::info!(
         "plots are only saved as SVG: {}",
-        quorate_engine::support::feature::missing_feature("png")
+        quorate_harness::support::feature::missing_feature("png")
     );
     Ok(contexts)
 }
@@ -408,7 +408,7 @@ pub(super) fn of_history(
         ("object", recorded.object.name().to_owned()),
         ("initial", reading.initial.as_ref().map(ToString::to_string).unwrap_or_default()),
         ("reproduce", format!("quorate check {}", shell_path(path))),
-        ("version", format!("quorate {}", quorate_engine::support::version::full())),
+        ("version", format!("quorate {}", quorate_runs::support::version::full())),
     ];
     origin.extend(trace.origin.clone().map(|time| (TIME_ZERO, time)));
     if let Some(line) = loaded.truncated {

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
-use quorate_engine::explain::{Accepted, Checkout, Lint};
-use quorate_engine::workloads::Caveats;
+use quorate_knowledge::explain::{Accepted, Checkout, Lint};
+use quorate_knowledge::workloads::Caveats;
 use quorate_output::report::{Document, Linted, Required};
+use quorate_runs::judge::repository;
 
 use super::database::DatabaseArgs;
 use super::files::{Kind, OutputFile, edit};
@@ -70,7 +71,7 @@ impl RepositoryArgs {
         if !path.exists() && (self.accepted.is_none() || self.accept_all.is_some()) {
             return Ok((path, String::new()));
         }
-        let text = quorate_engine::support::text::read(&path)
+        let text = quorate_harness::support::text::read(&path)
             .with_context(|| format!("cannot read {}", path.display()))?;
         Ok((path, text))
     }
@@ -124,7 +125,7 @@ impl RepositoryArgs {
         };
         if let Some(path) = shown.junit {
             path.write_view(|| {
-                Document::new(&linted.report.headline(), Caveats::NONE)
+                Document::new(&repository::headline(&linted.report), Caveats::NONE)
                     .with_body(&linted.text())
                     .junit(("explain", "repository"))
             });
@@ -146,13 +147,13 @@ impl RepositoryArgs {
                 if is_page {
                     linted.markdown()
                 } else {
-                    ended(linted.text(), &linted.report.headline(), accept)
+                    ended(linted.text(), &repository::headline(&linted.report), accept)
                 }
             },
         )?;
         if self.annotations {
             print(&linted.annotations())?;
         }
-        Ok(Exit::of_headline(&linted.report.headline()))
+        Ok(Exit::of_headline(&repository::headline(&linted.report)))
     }
 }

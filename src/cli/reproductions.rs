@@ -5,14 +5,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use quorate_checker::Cancel;
-use quorate_engine::campaigns::nightly::{Campaign, shrink_to_script};
-use quorate_engine::campaigns::torture::{self, CampaignStore, Group, Search, UNAVAILABLE, live};
-use quorate_engine::campaigns::{earlier, shrink};
-use quorate_engine::runs::store::workload_file;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::{escape, extra};
-use quorate_engine::workloads::RunSpec;
+use quorate_harness::support::escape;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::counted;
+use quorate_runs::campaigns::nightly::{Campaign, shrink_to_script};
+use quorate_runs::campaigns::torture::{self, CampaignStore, Group, Search, UNAVAILABLE, live};
+use quorate_runs::campaigns::{earlier, shrink};
+use quorate_runs::store::workload_file;
+use quorate_runs::support::extra;
 
 use super::files::{Kind, OutputFile};
 use super::progress::Progress;

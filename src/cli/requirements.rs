@@ -5,20 +5,20 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 use clap::Args;
 use quorate_checker::Consistency;
-use quorate_engine::campaigns::compare::{
+use quorate_harness::generator::Mix;
+use quorate_harness::promise::Condition;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_harness::support::wording::list;
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::explain::{Question, Requirements};
+use quorate_knowledge::guarantee::{Missed, RequiredModel};
+use quorate_knowledge::topology::Domain;
+use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_runs::campaigns::compare::{
     self, Backend, Benchmark, Comparison, ComparisonPlan, Demands, FaultScenario,
 };
-use quorate_engine::campaigns::recommend::{self, Candidate, Missed};
-use quorate_engine::cluster::Deployment;
-use quorate_engine::explain::{Question, Requirements};
-use quorate_engine::guarantee::RequiredModel;
-use quorate_engine::model::generator::Mix;
-use quorate_engine::model::promise::Condition;
-use quorate_engine::model::topology::Domain;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::support::wording::list;
-use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_runs::campaigns::recommend::{self, Candidate};
 
 use super::compare::{resolve, with_limits};
 use super::interrupt::Interrupt;

@@ -1,12 +1,12 @@
 //! Refuses runs that do not fit into memory, before they begin.
 
 use anyhow::{Result, bail};
-use quorate_engine::runs::run::Extent;
-use quorate_engine::support::memory::{MIB, Memory, show_bytes};
-use quorate_engine::support::rng::Seed;
-use quorate_engine::workloads::RunSpec;
-use quorate_engine::worlds::WorldKind;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::counted;
+use quorate_platform::memory::{MIB, Memory, show_bytes};
+use quorate_runs::run::Extent;
 
 /// Fails if the history of a run will not fit into memory. A run whose length cannot be foreseen passes.
 pub(super) fn ensure_for_run(workload: &RunSpec, seed: Seed, world: WorldKind) -> Result<()> {

@@ -8,20 +8,20 @@ use std::sync::mpsc::channel;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use quorate_checker::Budget;
-use quorate_checker::Verdict;
-use quorate_engine::explain::Requirements;
-use quorate_engine::runs::life::{Life, Options, Outcome};
-use quorate_engine::runs::run::Bounds;
-use quorate_engine::runs::store::{RunDir, RunInfo};
-use quorate_engine::support::escape::{shell_path, shell_word};
-use quorate_engine::support::memory::{Limit, Memory};
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::workloads::{Overrides, RunSpec};
-use quorate_engine::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
-use quorate_engine::worlds::{Target, WorldKind};
+use quorate_checker::{Budget, Verdict};
+use quorate_harness::support::escape::{shell_path, shell_word};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::explain::Requirements;
+use quorate_knowledge::workloads::{Overrides, RunSpec, Target};
+use quorate_nodes::live::{RemoteSettings, RunPaths, enter_own_mounts};
 use quorate_output::report::{TraceBuilder, VerdictFile, junit, markdown};
+use quorate_platform::memory::{Limit, Memory};
+use quorate_runs::experiments::with_disjoint_quorums;
+use quorate_runs::life::{Life, Options, Outcome};
+use quorate_runs::run::Bounds;
+use quorate_runs::store::{RunDir, RunInfo};
 use rand::TryRng as _;
 
 use self::ended::Ended;
@@ -205,7 +205,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if args.keep.until_violation {
         workload.need_registers("--until-violation")?;
     }
-    quorate_engine::runs::run::ensure_runbook_ends(&workload).map_err(anyhow::Error::msg)?;
+    quorate_runs::run::ensure_runbook_ends(&workload).map_err(anyhow::Error::msg)?;
     if args.target.dry_run {
         return plan(&workload, 1);
     }
@@ -224,7 +224,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         && checked.judged.verdict == Verdict::Valid
         && !checked.was_stopped
         && world == WorldKind::Sim
-        && let Some(longer) = workload.with_disjoint_quorums()
+        && let Some(longer) = with_disjoint_quorums(&workload)
     {
         workload = longer;
         performed = perform(args, (&workload, required), (&dir, &info), interrupt)?;

@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use quorate_checker::Budget;
-use quorate_engine::runs::judge::judge;
-use quorate_engine::runs::run::simulate;
-use quorate_engine::runs::store::workload_file;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::{escape, extra};
-use quorate_engine::workloads::{RunSpec, slug};
+use quorate_harness::support::escape;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{RunSpec, slug};
 use quorate_output::report::{counted, entry, explanation, script_picture};
+use quorate_runs::judge::judge;
+use quorate_runs::run::simulate;
+use quorate_runs::store::workload_file;
+use quorate_runs::support::extra;
 use serde::Serialize;
 
 use super::files::{Kind, OutputFile, with_checksum};

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use quorate_checker::{Assessment, HistoryOptions, LoadedHistory, Property, ReadOptions, Syntax};
-use quorate_engine::runs::judge::{assess_recorded, has_open_end};
-use quorate_engine::runs::source::Source;
+use quorate_runs::judge::{assess_recorded, has_open_end};
+use quorate_runs::source::Source;
 
 use super::interrupt::is_over;
 use super::progress::Progress;

@@ -8,10 +8,10 @@ use quorate_checker::{
     Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, Object, Property,
     ReadError, StreamResult, StreamRouter, Value, Verdict, check_in_parallel,
 };
-use quorate_engine::runs::judge::{CheckedProperty, Until, examine, named_anomalies};
-use quorate_engine::runs::source::ensure_readable_twice;
-use quorate_engine::workloads::NamedAnomaly;
+use quorate_knowledge::workloads::NamedAnomaly;
 use quorate_output::report::counted;
+use quorate_runs::judge::{CheckedProperty, Until, examine, named_anomalies};
+use quorate_runs::source::ensure_readable_twice;
 use serde_json::json;
 
 use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest, keys_text};

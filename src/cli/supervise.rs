@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use quorate_engine::support::process::{OnParentDeath, supervise as until_its_end};
-use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_platform::process::{OnParentDeath, supervise as until_its_end};
 
 use super::Exit;
 

@@ -5,17 +5,17 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use quorate_checker::Cancel;
-use quorate_engine::cluster::Replication;
-use quorate_engine::cluster::spec::ClusterSpec;
-use quorate_engine::databases::live::{
+use quorate_harness::nemesis::{FaultKind, NodeKind};
+use quorate_harness::protocol::NODE_COUNT_MAX;
+use quorate_harness::support::wording::list;
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::cluster::spec::ClusterSpec;
+use quorate_knowledge::databases::live::{
     BuildError, Mode, Modes, RealCluster, Release, System, SystemInfo, named,
 };
-use quorate_engine::databases::{Access, MODELLED_SYSTEMS, ModeNames, SERVER_SYSTEMS};
-use quorate_engine::model::nemesis::{FaultKind, NodeKind};
-use quorate_engine::model::protocol::NODE_COUNT_MAX;
-use quorate_engine::support::os;
-use quorate_engine::support::wording::list;
+use quorate_knowledge::databases::{Access, MODELLED_SYSTEMS, ModeNames};
 use quorate_output::report::{entry, wrap};
+use quorate_platform::os;
 use serde_json::{Value, json};
 
 use super::Exit;
@@ -70,7 +70,7 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
     let chosen = |system: &&System| {
         args.system.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(system.facts().name))
     };
-    let chosen: Vec<&System> = SERVER_SYSTEMS.iter().copied().filter(chosen).collect();
+    let chosen: Vec<&System> = System::startable().filter(chosen).collect();
     if chosen.is_empty() {
         return Err(unknown(args.system.as_deref().unwrap_or_default()));
     }
@@ -106,7 +106,7 @@ fn overview(systems: &[&System]) -> String {
 }
 
 fn unknown(name: &str) -> anyhow::Error {
-    let names: Vec<&str> = SERVER_SYSTEMS.iter().map(|system| system.facts().name).collect();
+    let names: Vec<&str> = System::startable().map(|system| system.facts().name).collect();
     anyhow::anyhow!("no system `{name}`; expected one of {}", names.join(", "))
 }
 
@@ -121,7 +121,7 @@ fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
     };
     let mut chosen = names.iter().map(found).collect::<Result<Vec<_>>>()?;
     if chosen.is_empty() {
-        let all = SERVER_SYSTEMS.iter().map(|system| system.facts());
+        let all = System::startable().map(|system| system.facts());
         chosen.extend(all.filter(|facts| facts.find().is_err()).map(Package::Usual));
     }
     let (mut exit, mut all) = (Exit::AsExpected, Vec::new());

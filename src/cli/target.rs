@@ -5,16 +5,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use quorate_engine::databases::live::{Modes, commands_of};
-use quorate_engine::explain::Options;
-use quorate_engine::guarantee::{RequiredModel, Requirements};
-use quorate_engine::model::generator::Pace;
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::model::promise::Condition;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{Nanos, SECOND, exact_duration, parse_duration, show_duration};
-use quorate_engine::workloads::{Aspect, File, Overrides, RunSpec};
-use quorate_engine::worlds::WorldKind;
+use quorate_harness::generator::Pace;
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::promise::Condition;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{
+    Nanos, SECOND, exact_duration, parse_duration, show_duration,
+};
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::databases::live::{Modes, commands_of};
+use quorate_knowledge::explain::Options;
+use quorate_knowledge::guarantee::{RequiredModel, Requirements};
+use quorate_knowledge::workloads::{Aspect, File, Overrides, RunSpec};
 use quorate_output::report::entry;
 
 use super::connect::{TlsArgs, discover_for_test};

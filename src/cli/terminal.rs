@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write};
 
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 
 /// Minimum width of text, even on a narrower terminal.
 const LEAST: usize = 60;
@@ -18,7 +18,7 @@ const LINES: usize = 30;
 pub(super) fn lines() -> Option<usize> {
     let Ok(given) = std::env::var("QUORATE_LINES") else { return Some(LINES) };
     let lines = given.parse().unwrap_or_else(|_| {
-        quorate_engine::support::text::warn_once(&format!(
+        quorate_harness::support::text::warn_once(&format!(
             "QUORATE_LINES={given} is ignored; expected a number"
         ));
         LINES

@@ -7,23 +7,24 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::Cancel;
-use quorate_engine::campaigns::calibrate::Power;
-use quorate_engine::campaigns::nightly::{About, Campaign, Lock, Night, Profile, ensure_manifest};
-use quorate_engine::campaigns::torture::live::{
+use quorate_harness::support::escape::shell_path;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::text::warn_once;
+use quorate_harness::support::time::{Nanos, SECOND, parse_duration};
+use quorate_knowledge::workloads::{
+    Aspect, Caveats, Expectation, Overrides, RunSpec, Target, slug,
+};
+use quorate_output::report::{counted, detection_power};
+use quorate_runs::campaigns::calibrate::Power;
+use quorate_runs::campaigns::nightly::{About, Campaign, Lock, Night, Profile, ensure_manifest};
+use quorate_runs::campaigns::torture::live::{
     Impossible, LiveCampaign, impossible_faults, leave_out_impossible_faults,
 };
-use quorate_engine::campaigns::torture::{
+use quorate_runs::campaigns::torture::{
     self, AssessedRow, CampaignManifest, CampaignStore, Inconclusive, Plan, Shard, Stop,
     StoredRows, Tally,
 };
-use quorate_engine::support::escape::shell_path;
-use quorate_engine::support::extra;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::text::warn_once;
-use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
-use quorate_engine::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
-use quorate_engine::worlds::Target;
-use quorate_output::report::{counted, detection_power};
+use quorate_runs::support::extra;
 
 use super::campaign_store::usual_store;
 use super::interrupt::Interrupt;
@@ -353,8 +354,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
             return Ok(exit);
         }
         required = resolved.required.as_ref().map(quorate_output::report::Required::of);
-        quorate_engine::runs::run::ensure_runbook_ends(&resolved.workload)
-            .map_err(anyhow::Error::msg)?;
+        quorate_runs::run::ensure_runbook_ends(&resolved.workload).map_err(anyhow::Error::msg)?;
         workloads.push(args.varied(path, resolved));
     }
     let (workloads, origins): (_, Vec<_>) = workloads.into_iter().unzip();
@@ -381,7 +381,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
 
     nights.make_room(args.store.as_slice())?;
     let (dir, _lock) = args.store(&mut plan, nights)?;
-    quorate_engine::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
+    quorate_runs::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
     let mut about = labelled(&dir, nights)?;
     for (origin, workload) in origins.into_iter().zip(&plan.workloads) {
         origin.add_to(&mut about, workload, plan.ops);

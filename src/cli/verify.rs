@@ -10,8 +10,8 @@ use quorate_checker::{
     Assessment, Budget, Certificate, CertifiedReading, Datum, FailedCas, LoadedHistory, NilRead,
     Object, Property, Verdict,
 };
-use quorate_engine::runs::judge::{KeyCounts, Mark, of_certificate};
 use quorate_output::report::wrap;
+use quorate_runs::judge::{KeyCounts, Mark, of_certificate};
 use serde_json::json;
 
 use super::Exit;
@@ -61,7 +61,7 @@ impl VerifyArgs {
             None => bail!(
                 "{0}: no certificate; expected `quorate verify {1} CERTIFICATE`, or a run directory",
                 self.history.display(),
-                quorate_engine::support::escape::shell_path(&self.history)
+                quorate_harness::support::escape::shell_path(&self.history)
             ),
         }
     }

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_engine::databases::MODELLED_SYSTEMS;
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::wording::list;
-use quorate_engine::workloads::File;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::wording::list;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
+use quorate_knowledge::workloads::File;
 use quorate_output::report::{counted, entry_at};
 use serde_json::json;
 
@@ -143,7 +143,7 @@ pub(super) fn load(path: &Path) -> Result<File> {
         }
         return Ok(one.parse()?);
     }
-    let text = quorate_engine::support::text::read(path).map_err(|error| {
+    let text = quorate_harness::support::text::read(path).map_err(|error| {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let hint = match BuiltIn::named(&stem).first() {
             _ if path.exists() => String::new(),

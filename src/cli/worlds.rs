@@ -1,14 +1,14 @@
 //! Selects the world of a workload, and rejects workloads that the world does not support.
 
 use anyhow::{Context, Result, bail};
-use quorate_engine::model::nemesis::Part;
-use quorate_engine::support::feature::missing_feature;
-use quorate_engine::support::os::{USE_A_CLUSTER, need_linux};
-use quorate_engine::workloads::RunSpec;
-use quorate_engine::worlds::live::{LiveSettings, enter_user_namespace, is_rootless};
-use quorate_engine::worlds::machine::missing_for_namespaces;
-use quorate_engine::worlds::program::Interface;
-use quorate_engine::worlds::{Target, WorldKind};
+use quorate_harness::nemesis::Part;
+use quorate_harness::program::Interface;
+use quorate_harness::support::feature::missing_feature;
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::workloads::{LiveSettings, RunSpec, Target};
+use quorate_nodes::live::{enter_user_namespace, is_rootless};
+use quorate_nodes::machine::missing_for_namespaces;
+use quorate_platform::os::{USE_A_CLUSTER, need_linux};
 
 /// The world in which a workload runs.
 pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<WorldKind> {
@@ -133,7 +133,7 @@ pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &RunSpec
 
 #[cfg(test)]
 mod tests {
-    use quorate_engine::workloads::File;
+    use quorate_knowledge::workloads::File;
 
     use super::*;
 

@@ -5,5 +5,5 @@
 pub(crate) mod paths;
 
 pub mod api {
-    pub use quorate_engine::compat::api::displaced;
+    pub use quorate_harness::compat::api::displaced;
 }

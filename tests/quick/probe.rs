@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use quorate_engine::databases::MODELLED_SYSTEMS;
-use quorate_engine::runs::probe::{Experiment, Observation, Plan, Probed};
-use quorate_engine::support::rng::Seed;
-use quorate_engine::workloads::File;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
+use quorate_knowledge::workloads::File;
+use quorate_runs::probe::{Experiment, Observation, Plan, Probed};
 
 use crate::shell::{Shell, read_json};
 

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use quorate_engine::campaigns::compare::{Backend, Benchmark, NodeModel, Row, Step};
-use quorate_engine::databases::settings::System;
-use quorate_engine::support::time::SECOND;
-use quorate_engine::workloads::File;
+use quorate_harness::support::time::SECOND;
+use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::workloads::File;
+use quorate_runs::campaigns::compare::{Backend, Benchmark, NodeModel, Row, Step};
 use serde::{Deserialize, Serialize};
 
 use super::load::LoadArgs;
@@ -35,7 +35,7 @@ pub(in crate::cli) fn is_node_model(text: &str) -> bool {
 /// The system that a file is about, and the times of its nodes.
 pub(super) fn read(path: &Path) -> Result<(String, NodeModel)> {
     let place = || format!("--node-model {}", path.display());
-    let text = quorate_engine::support::text::read(path).with_context(place)?;
+    let text = quorate_harness::support::text::read(path).with_context(place)?;
     let saved = serde_json::from_str(&text).ok().filter(|saved: &Saved| {
         let NodeModel { read, write, message, cores } = saved.nodes;
         saved.version == VERSION && cores > 0 && read.max(write).max(message) <= 60 * SECOND

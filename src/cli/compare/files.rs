@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
-use quorate_engine::campaigns::compare::{Rates, Row};
-use quorate_engine::model::latency::LatencyMatrix;
-use quorate_engine::workloads::File;
+use quorate_harness::latency::LatencyMatrix;
+use quorate_knowledge::workloads::File;
+use quorate_runs::campaigns::compare::{Rates, Row};
 
 use super::CompareArgs;
 use crate::cli::workloads::load;

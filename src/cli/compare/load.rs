@@ -2,14 +2,14 @@
 
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
-use quorate_engine::campaigns::compare::{Benchmark, Length, Objective, Preload, Rates, Row};
-use quorate_engine::databases::live::{Existing, VALUE_SIZE_MAX};
-use quorate_engine::model::generator::{KeyDistribution, Mix, Shape};
-use quorate_engine::model::protocol::Object;
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::support::wording::list;
-use quorate_engine::workloads::{File, Overrides};
+use quorate_harness::generator::{KeyDistribution, Mix, Shape};
+use quorate_harness::protocol::Object;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_harness::support::wording::list;
+use quorate_knowledge::databases::live::{Existing, VALUE_SIZE_MAX};
+use quorate_knowledge::workloads::{File, Overrides};
+use quorate_runs::campaigns::compare::{Benchmark, Length, Objective, Preload, Rates, Row};
 
 use crate::cli::number::{number, number_in, rate};
 use crate::cli::requirements::{RequirementArgs, share};

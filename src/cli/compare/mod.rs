@@ -12,25 +12,19 @@ mod simulated;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-pub(super) use calibration::Calibration;
 use clap::{Args, ValueEnum};
-use quorate_engine::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
-use quorate_engine::campaigns::recommend::Missed;
-use quorate_engine::campaigns::torture::Shard;
-use quorate_engine::compat::release::{Release, before_0_2};
-use quorate_engine::model::protocol::Object;
-use quorate_engine::model::topology::Domain;
-use quorate_engine::support::leftovers::TempDir;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{MILLISECOND, Nanos, parse_duration};
-use quorate_engine::worlds::sim::ServiceTimes;
+use quorate_harness::compat::release::{Release, before_0_2};
+use quorate_harness::protocol::Object;
+use quorate_harness::simulator::ServiceTimes;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos, parse_duration};
+use quorate_knowledge::guarantee::Missed;
+use quorate_knowledge::topology::Domain;
 use quorate_output::report::entry;
-pub(super) use search::{MeasuringArgs, measure_levels};
-pub(super) use session::provenance;
-pub(super) use shards::merge_shards;
-pub(super) use simulated::{resolve, with_limits};
+use quorate_platform::leftovers::TempDir;
+use quorate_runs::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
+use quorate_runs::campaigns::torture::Shard;
 
-pub(super) use self::calibration::is_node_model;
 use self::load::LoadArgs;
 use self::simulated::Sizes;
 use super::connect::TlsArgs;
@@ -44,6 +38,13 @@ use super::output::{CiArgs, OutputArgs};
 use super::requirements::{SafetyArgs, share};
 use super::run::this_program;
 use super::{Exit, find_named, print, reach};
+
+pub(super) use self::calibration::is_node_model;
+pub(super) use calibration::Calibration;
+pub(super) use search::{MeasuringArgs, measure_levels};
+pub(super) use session::provenance;
+pub(super) use shards::merge_shards;
+pub(super) use simulated::{resolve, with_limits};
 
 const EXAMPLES: &str = "Examples:
   quorate compare cassandra --rf 3 --read ONE,QUORUM --write ONE,QUORUM

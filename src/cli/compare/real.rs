@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
-use quorate_engine::campaigns::compare::{Row, Scenario};
-use quorate_engine::databases::live::RealCluster;
-use quorate_engine::databases::settings::System;
-use quorate_engine::model::latency::LatencyMatrix;
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::model::protocol::Object;
-use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
-use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_harness::latency::LatencyMatrix;
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::protocol::Object;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_knowledge::databases::live::RealCluster;
+use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_runs::campaigns::compare::{Row, Scenario};
 
 use super::load::LoadArgs;
 use super::simulated::{place, resolve, with_limits};
@@ -122,7 +122,7 @@ fn label(real: &RealCluster, is_given: [bool; 2]) -> String {
     let mut parts: Vec<String> = modes
         .map(|((option, mode, _), _)| {
             let setting = vocabulary.and_then(|system| system.setting(option));
-            let is_native = |setting: &&quorate_engine::databases::settings::DatabaseSetting| {
+            let is_native = |setting: &&quorate_knowledge::databases::settings::DatabaseSetting| {
                 setting.written.ends_with('=')
                     && setting.values(u16::MAX).any(|value| value.to_string() == mode)
             };
@@ -322,7 +322,7 @@ impl CompareArgs {
                 nemesis: Some(vec![fault.to_owned()]),
                 ..Overrides::default()
             });
-            let problem = |error: quorate_engine::workloads::WorkloadError| {
+            let problem = |error: quorate_knowledge::workloads::WorkloadError| {
                 error.to_string().replacen("--nemesis: ", "", 1)
             };
             file.to_spec().map_err(|error| {

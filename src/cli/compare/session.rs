@@ -7,12 +7,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use quorate_engine::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
-use quorate_engine::campaigns::compare::{Benchmark, Gate, Results, Step};
-use quorate_engine::runs::record::save_gaps_beside;
-use quorate_engine::runs::store;
-use quorate_engine::support::{escape, machine};
+use quorate_harness::support::escape;
 use quorate_output::report::{ComparisonReport, HDR_HEADER, command_entry, entry, hdr_lines};
+use quorate_runs::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
+use quorate_runs::campaigns::compare::{Benchmark, Gate, Results, Step};
+use quorate_runs::record::save_gaps_beside;
+use quorate_runs::store;
+use quorate_runs::support::machine;
 
 use super::CompareArgs;
 use crate::cli::failure::without_passwords;

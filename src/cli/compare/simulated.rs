@@ -3,18 +3,18 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
-use quorate_engine::campaigns::compare::{NodeModel, Row};
-use quorate_engine::campaigns::ranking::Safety;
-use quorate_engine::cluster::Deployment;
-use quorate_engine::compat::release::{Release, before_0_2};
-use quorate_engine::databases::settings::System;
-use quorate_engine::explain::Question;
-use quorate_engine::model::latency::LatencyMatrix;
-use quorate_engine::model::protocol::{Protocol, Setting};
-use quorate_engine::model::quorum::Zone;
-use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
-use quorate_engine::workloads::{File, Overrides, RunSpec};
-use quorate_engine::worlds::WorldKind;
+use quorate_harness::compat::release::{Release, before_0_2};
+use quorate_harness::latency::LatencyMatrix;
+use quorate_harness::protocol::{Protocol, Setting};
+use quorate_harness::quorum::Zone;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::explain::Question;
+use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_runs::campaigns::compare::{NodeModel, Row};
+use quorate_runs::campaigns::ranking::Safety;
 
 use super::{CompareArgs, World};
 use crate::cli::database::Vocabulary;

@@ -3,10 +3,10 @@
 use std::str::FromStr;
 
 use anyhow::{Result, bail};
-use quorate_engine::cluster::Replication;
-use quorate_engine::compat::release::before_0_2;
-use quorate_engine::databases::live;
-use quorate_engine::databases::settings::System;
+use quorate_harness::compat::release::before_0_2;
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::databases::live;
+use quorate_knowledge::databases::settings::System;
 
 use super::DatabaseArgs;
 

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
-use quorate_engine::cluster::Replication;
-use quorate_engine::databases::settings::System;
-use quorate_engine::explain::Options;
-use quorate_engine::support::text::{read, warn_once};
-use quorate_engine::workloads::{File, RunSpec};
+use quorate_harness::support::text::{read, warn_once};
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::explain::Options;
+use quorate_knowledge::workloads::{File, RunSpec};
 
 use super::DatabaseArgs;
 use crate::cli::workloads::load;

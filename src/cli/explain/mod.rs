@@ -7,15 +7,15 @@ use std::mem::take;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use quorate_engine::cluster::Deployment;
-use quorate_engine::compat::release::before_0_2;
-use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::explain::{Options, Question};
-use quorate_engine::model::nemesis::{FaultKind, NodeKind};
-use quorate_engine::model::promise::weaknesses;
-use quorate_engine::model::protocol::{Configuration, Protocol};
-use quorate_engine::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
-use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_harness::compat::release::before_0_2;
+use quorate_harness::nemesis::{FaultKind, NodeKind};
+use quorate_harness::promise::weaknesses;
+use quorate_harness::protocol::{Configuration, Protocol};
+use quorate_harness::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::databases::settings::DatabaseConfig;
+use quorate_knowledge::explain::{Options, Question};
+use quorate_knowledge::workloads::{File, Overrides, RunSpec};
 use quorate_output::report::{
     Screen, drawing, entry, explained, explained_by_data_centre, explained_json, explained_screen,
     guarantee_json, guarantee_text, quorum_headline, survival,

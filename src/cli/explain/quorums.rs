@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
-use quorate_engine::cluster::Replication;
-use quorate_engine::compat::release::before_0_2;
-use quorate_engine::model::quorum::{
+use quorate_harness::compat::release::before_0_2;
+use quorate_harness::quorum::{
     Failures, Goal, Limits, NODES_MAX, Names, NodeProperties, NodeSet, Outcome, ReadFraction,
     ReadWriteSystem, Search, StrategyRequirements, Zone, quorum_size, search,
 };
-use quorate_engine::support::time::{Nanos, parse_duration};
-use quorate_engine::workloads::File;
+use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::workloads::File;
 
 use crate::cli::question::Sizes;
 
@@ -99,7 +99,7 @@ pub(super) struct SearchArgs {
     resilience: u32,
     /// Maximum number of quorum systems to try.
     #[arg(long, value_name = "COUNT", value_parser = crate::cli::number::number::<u64>, default_value_t = 20_000,
-          requires = "search", alias = quorate_engine::compat::names::MAX_TRIED)]
+          requires = "search", alias = quorate_harness::compat::names::MAX_TRIED)]
     max_tried: u64,
     /// Time limit of the search, such as 10s; the result then depends on the machine.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "search")]
@@ -380,7 +380,7 @@ pub(super) fn zones(given: &[String], names: &Names) -> Result<Vec<Zone>> {
         Ok(Zone { name: name.to_owned(), nodes })
     };
     let zones: Vec<Zone> = given.iter().map(zone).collect::<Result<_>>()?;
-    quorate_engine::support::text::warn_of_near_duplicates(
+    quorate_harness::support::text::warn_of_near_duplicates(
         zones.iter().map(|zone| zone.name.as_str()),
     );
     Ok(zones)

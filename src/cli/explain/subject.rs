@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use quorate_engine::model::quorum::ReadWriteSystem;
-use quorate_engine::workloads::File;
-use quorate_engine::worlds::live::{Members, discover};
+use quorate_harness::quorum::ReadWriteSystem;
+use quorate_knowledge::workloads::File;
+use quorate_nodes::live::{Members, discover};
 
 use super::ExplainArgs;
 use super::quorums::SystemArgs;

@@ -6,9 +6,9 @@ use std::io::{self, Read as _};
 use std::path::Path;
 
 use quorate_checker::ReadOptions;
-use quorate_engine::compat::outputs::is_reproduction;
-use quorate_engine::databases::system_of_file;
-use quorate_engine::runs::source::Source;
+use quorate_knowledge::databases::system_of_file;
+use quorate_runs::compat::outputs::is_reproduction;
+use quorate_runs::source::Source;
 use sha2::{Digest as _, Sha256};
 
 use super::Kind;

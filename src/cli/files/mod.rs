@@ -15,8 +15,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use clap::builder::{PathBufValueParser, TypedValueParser};
-use quorate_engine::runs::store::replace;
-use quorate_engine::support::{escape, extra};
+use quorate_harness::support::escape;
+use quorate_runs::store::replace;
+use quorate_runs::support::extra;
 
 pub(super) use self::content::with_checksum;
 pub(super) use self::preflight::check_outputs;

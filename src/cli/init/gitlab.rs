@@ -1,6 +1,6 @@
 //! The jobs of `quorate init` for GitLab. They must fit into the pipelines that the project has.
 
-use quorate_engine::manifests::yaml_list;
+use quorate_knowledge::manifests::yaml_list;
 use serde_json::Value;
 
 use super::job::{ARCHIVE, INSTALL, Job, Source, TIME_LIMIT, TIMEOUT_MINUTES, VERSION, indented};
@@ -66,7 +66,7 @@ quorate-explain:
 
     pub(super) fn gitlab(&self) -> String {
         let project =
-            quorate_engine::support::text::read(".gitlab-ci.yml".as_ref()).unwrap_or_default();
+            quorate_harness::support::text::read(".gitlab-ci.yml".as_ref()).unwrap_or_default();
         let source = match self.source {
             // A string of JSON is also one of YAML.
             Source::Url(url) => format!("  variables:\n    QUORATE_SOURCE: {}\n", Value::from(url)),

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use clap::ValueEnum;
-use quorate_engine::manifests::Services;
-use quorate_engine::support::escape::{self, shell_word};
+use quorate_harness::support::escape::{self, shell_word};
+use quorate_knowledge::manifests::Services;
 use serde_json::Value;
 
 use super::gitlab::OTHER_JOBS;

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use quorate_engine::support::escape::{shell_path, shell_word};
-use quorate_engine::support::wording::some_of;
-use quorate_engine::workloads::File;
+use quorate_harness::support::escape::{shell_path, shell_word};
+use quorate_harness::support::wording::some_of;
+use quorate_knowledge::workloads::File;
 use quorate_output::report::{command_entry, counted, entry, wrap};
 use serde_json::json;
 

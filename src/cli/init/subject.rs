@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail, ensure};
-use quorate_engine::cluster::Deployment;
-use quorate_engine::databases::live::Existing;
-use quorate_engine::databases::settings::{DatabaseConfig, PLAIN_QUORUMS};
-use quorate_engine::explain::{Checkout, Question};
-use quorate_engine::manifests::{Cluster, Services};
-use quorate_engine::workloads::File;
-use quorate_engine::worlds::live::{Members, discover};
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::databases::settings::{DatabaseConfig, PLAIN_QUORUMS};
+use quorate_knowledge::explain::{Checkout, Question};
+use quorate_knowledge::manifests::{Cluster, Services};
+use quorate_knowledge::workloads::File;
+use quorate_nodes::live::{Members, discover};
 
 use super::{InitArgs, WORKLOAD};
 use crate::cli::database::{DatabaseArgs, is_server_file};

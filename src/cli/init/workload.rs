@@ -4,10 +4,10 @@ use std::fmt::{Display, Write as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Error, Result, ensure};
-use quorate_engine::databases::live::Existing;
-use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::support::{escape, toml_text};
-use quorate_engine::workloads::File;
+use quorate_harness::support::{escape, toml_text};
+use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::databases::settings::DatabaseConfig;
+use quorate_knowledge::workloads::File;
 use toml::Value;
 
 use super::{InitArgs, Subject};
@@ -185,7 +185,7 @@ pub(super) fn text(subject: &Subject, args: &InitArgs) -> Result<String> {
                 simulated(config, origin.as_deref(), args)?
             ));
         }
-        Subject::Own(path) => return Ok(quorate_engine::support::text::read(Path::new(path))?),
+        Subject::Own(path) => return Ok(quorate_harness::support::text::read(Path::new(path))?),
         Subject::Installed(name) => installed(name, args)?,
         Subject::Running(_) => format!("{REAL_LOAD}{WITHOUT_FAULTS}"),
         Subject::Compose { services, .. } => {

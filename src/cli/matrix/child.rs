@@ -7,12 +7,12 @@ use std::time::Duration;
 use std::{env, fs, thread};
 
 use clap::FromArgMatches as _;
-use quorate_engine::campaigns::compare::verdict::Compared;
-use quorate_engine::campaigns::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
-use quorate_engine::model::protocol::Object;
-use quorate_engine::runs::run::STAND_IN;
-use quorate_engine::workloads::{File, RunSpec};
-use quorate_engine::worlds::World;
+use quorate_harness::protocol::Object;
+use quorate_harness::world::World;
+use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_runs::campaigns::compare::verdict::Compared;
+use quorate_runs::campaigns::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
+use quorate_runs::run::STAND_IN;
 use rustix::process::{Signal, getpid, kill_process};
 
 use super::faults::Flawed;

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::{env, fs};
 
-use quorate_engine::model::client::{Action, KnownError, Operation, Response, stored_value};
-use quorate_engine::model::nemesis::Change;
-use quorate_engine::model::protocol::{Key, NodeId, NodeSet};
-use quorate_engine::support::time::{Nanos, SECOND};
-use quorate_engine::worlds::live::LiveError;
-use quorate_engine::worlds::{Completion, Traffic, World, WorldError};
+use quorate_harness::client::{Action, KnownError, Operation, Response, stored_value};
+use quorate_harness::nemesis::Change;
+use quorate_harness::protocol::{Key, NodeId, NodeSet};
+use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_harness::world::{Completion, LiveError, Traffic, World, WorldError};
 use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs;
 
 use quorate_checker::Datum;
-use quorate_engine::model::client::{Action, Operation, Response, Transaction, Version};
-use quorate_engine::model::nemesis::Change;
-use quorate_engine::model::protocol::{Key, NodeId, Object, Value};
-use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
-use quorate_engine::worlds::{Completion, Traffic, World};
+use quorate_harness::client::{Action, Operation, Response, Transaction, Version};
+use quorate_harness::nemesis::Change;
+use quorate_harness::protocol::{Key, NodeId, Object, Value};
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::{Completion, Traffic, World};
 use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_engine::model::client::{Action, Operation, Response, Version};
-use quorate_engine::model::nemesis::Change;
-use quorate_engine::model::protocol::{Key, NodeId, Value};
-use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
-use quorate_engine::worlds::{Completion, Traffic, World};
+use quorate_harness::client::{Action, Operation, Response, Version};
+use quorate_harness::nemesis::Change;
+use quorate_harness::protocol::{Key, NodeId, Value};
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::{Completion, Traffic, World};
 
 /// A property that a store has by its construction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

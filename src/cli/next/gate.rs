@@ -1,8 +1,8 @@
 //! The next command after a gate of `explain` has not passed.
 
-use quorate_engine::databases::settings::System;
-use quorate_engine::explain::{Asked, Group, Proposal, Requirements, Search};
-use quorate_engine::guarantee::RequiredModel;
+use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::explain::{Asked, Group, Proposal, Requirements, Search};
+use quorate_knowledge::guarantee::RequiredModel;
 
 use super::{Next, Retyped};
 use crate::cli::Command;

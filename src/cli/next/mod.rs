@@ -6,15 +6,16 @@ mod runs;
 use std::fmt::Display;
 use std::path::Path;
 
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 use quorate_output::report::{Screen, continued_command, entry};
+use quorate_runs::judge::Headline;
 use tracing::subscriber::{NoSubscriber, with_default};
+
+use super::terminal;
+use super::vocabulary::Retyped;
 
 pub(super) use self::gate::{for_files, for_gate, for_remedy, for_requirements, for_zones};
 pub(super) use self::runs::{Tested, for_budget};
-use super::terminal;
-use super::vocabulary::Retyped;
 
 /// The lines of a small terminal, apart from the prompt.
 const SMALL_SCREEN: usize = 23;

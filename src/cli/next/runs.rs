@@ -1,12 +1,11 @@
 //! The next command after a run or a campaign has failed, or was inconclusive.
 
 use quorate_checker::{Budget, Consistency};
-use quorate_engine::databases::settings::DatabaseSettings;
-use quorate_engine::model::promise::{Condition, Hazards, keeps_acknowledged, promise};
-use quorate_engine::model::protocol::Object;
-use quorate_engine::support::time::{Nanos, SECOND};
-use quorate_engine::workloads::{Expectation, RunSpec};
-use quorate_engine::worlds::Target;
+use quorate_harness::promise::{Condition, Hazards, keeps_acknowledged, promise};
+use quorate_harness::protocol::Object;
+use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_knowledge::databases::settings::DatabaseSettings;
+use quorate_knowledge::workloads::{Expectation, RunSpec, Target};
 
 use super::{Next, Retyped};
 use crate::cli::Command;

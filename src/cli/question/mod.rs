@@ -7,15 +7,16 @@ mod subject;
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
-pub(super) use obstacle::Test;
-use quorate_engine::cluster::{Deployment, Replication};
-use quorate_engine::explain::Options;
-use quorate_engine::support::text::warn_once;
-use quorate_engine::workloads::{File, Overrides, RunSpec};
-pub(super) use subject::{Given, Subject, under_faults};
+use quorate_harness::support::text::warn_once;
+use quorate_knowledge::cluster::{Deployment, Replication};
+use quorate_knowledge::explain::Options;
+use quorate_knowledge::workloads::{File, Overrides, RunSpec};
 
 use super::database::{DatabaseArgs, is_server_file};
 use super::workloads::load;
+
+pub(super) use obstacle::Test;
+pub(super) use subject::{Given, Subject, under_faults};
 
 /// The options for a cluster that need no database.
 #[derive(Debug, Clone, Default)]

@@ -1,10 +1,10 @@
 //! Ends `run`, `torture` and `prove` before their work if no result could be a pass.
 
 use anyhow::{Error, Result};
-use quorate_engine::explain::{Options, Requirements};
-use quorate_engine::runs::judge::gate::Obstacle;
-use quorate_engine::workloads::RunSpec;
+use quorate_knowledge::explain::{Options, Requirements};
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{Required, entry, wrap};
+use quorate_runs::judge::gate::Obstacle;
 use serde_json::json;
 
 use super::deployment_of;

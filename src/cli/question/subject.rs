@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
-use quorate_engine::cluster::Deployment;
-use quorate_engine::databases::settings::System;
-use quorate_engine::explain::{Options, Question, is_deployment};
-use quorate_engine::support::text::read;
-use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_harness::support::text::read;
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::explain::{Options, Question, is_deployment};
+use quorate_knowledge::workloads::{File, Overrides, RunSpec};
 
 use super::{NO_RULE, Sizes, model};
 use crate::cli::builtin::BuiltIn;

@@ -2,23 +2,22 @@
 
 use anyhow::{Context, Result};
 use quorate_checker::{Conclusion, Gap};
-use quorate_engine::explain::Requirements;
-use quorate_engine::model::promise::Condition;
-use quorate_engine::model::protocol::Object;
-use quorate_engine::runs::judge::{Headline, checked_as};
-use quorate_engine::runs::life::Checked;
-use quorate_engine::runs::run::{Cut, Run};
-use quorate_engine::runs::store::{RunDir, RunInfo};
-use quorate_engine::support::escape::shell_path;
-use quorate_engine::support::extra;
-use quorate_engine::support::time::show_duration;
-use quorate_engine::workloads::RunSpec;
-use quorate_engine::worlds::WorldKind;
-use quorate_engine::worlds::live::LiveError;
+use quorate_harness::promise::Condition;
+use quorate_harness::protocol::Object;
+use quorate_harness::support::escape::shell_path;
+use quorate_harness::support::time::show_duration;
+use quorate_harness::world::{LiveError, WorldKind};
+use quorate_knowledge::explain::Requirements;
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{
     Contexts, Document, Rank, RunText, Screen, TraceBuilder, VerdictFile, counted, entry,
     last_faults, run_screen, wrap,
 };
+use quorate_runs::judge::{Headline, checked_as};
+use quorate_runs::life::Checked;
+use quorate_runs::run::{Cut, Run};
+use quorate_runs::store::{RunDir, RunInfo};
+use quorate_runs::support::extra;
 
 use super::{RunArgs, again};
 use crate::cli::next::{Next, Tested, ended, ended_on_screen, for_budget};

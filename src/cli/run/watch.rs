@@ -4,11 +4,11 @@ use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use quorate_checker::{Budget, Verdict};
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::runs::life::Observer;
-use quorate_engine::runs::run::{self, GRACE, Run, Stage};
-use quorate_engine::workloads::RunSpec;
-use quorate_engine::worlds::WorldKind;
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::workloads::RunSpec;
+use quorate_runs::life::Observer;
+use quorate_runs::run::{self, GRACE, Run, Stage};
 
 use super::RunArgs;
 use crate::cli::interrupt::{Interrupt, TimeLimit};

@@ -6,9 +6,10 @@ mod bucket;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
+use quorate_platform::leftovers::TempDir;
+
 #[cfg(feature = "object-storage")]
 use bucket::download;
-use quorate_engine::support::leftovers::TempDir;
 
 /// The store of a shard, as a local directory.
 pub(super) enum Shard {
@@ -43,5 +44,5 @@ impl Shard {
 
 #[cfg(not(feature = "object-storage"))]
 fn download(_url: &str, _into: &Path) -> Result<()> {
-    Err(quorate_engine::support::feature::missing_feature("object-storage").into())
+    Err(quorate_harness::support::feature::missing_feature("object-storage").into())
 }

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use quorate_engine::databases::live::{self, Existing, Release};
-use quorate_engine::databases::settings::{DatabaseSetting, System};
-use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
-use quorate_engine::workloads::File;
+use quorate_knowledge::databases::live::{self, Existing, Release};
+use quorate_knowledge::databases::settings::{DatabaseSetting, System};
+use quorate_knowledge::databases::{MODELLED_SYSTEMS, settings_of};
+use quorate_knowledge::workloads::File;
 
 use super::line::{Line, Word};
 use crate::cli::builtin::BuiltIn;
@@ -62,7 +62,7 @@ pub(in crate::cli) fn real_name(typed: &str) -> Option<String> {
 /// Whether a path is a directory or a file of a database, as `--from` reads them, and so no workload.
 fn describes_cluster(path: &Path) -> bool {
     let is_toml = || {
-        quorate_engine::support::text::read(path)
+        quorate_harness::support::text::read(path)
             .is_ok_and(|text| text.parse::<toml::Table>().is_ok())
     };
     path.is_dir() && !path.join("run.json").exists()
@@ -85,7 +85,7 @@ fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
         return Some("connect");
     }
     if is_workload && is_database && line.takes("system") && line.takes("like") && !path.is_file() {
-        quorate_engine::support::text::warn_once(&format!(
+        quorate_harness::support::text::warn_once(&format!(
             "{text} is the name of a built-in workload; --like {text} simulates the database, and --system {text} starts it"
         ));
     }
@@ -151,10 +151,10 @@ fn is_alike(one: &str, other: &str) -> bool {
 
 /// The name of a setting that only the real servers of a database have.
 fn of_servers(database: Option<&'static System>, name: &str) -> Option<&'static str> {
-    let is_meant = |system: &&&live::System| {
+    let is_meant = |system: &&live::System| {
         database.is_none_or(|it| settings_of(system).is_some_and(|own| own.name == it.name))
     };
-    let names = SERVER_SYSTEMS.iter().filter(is_meant).flat_map(|system| {
+    let names = live::System::startable().filter(is_meant).flat_map(|system| {
         let own = system.db.settings().iter().filter(|it| !it.has_option()).map(|it| it.name);
         own.chain(system.internals.settings.unwrap_or_default().iter().map(|it| it.name))
     });

@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::Path;
 
 use clap::FromArgMatches as _;
-use quorate_engine::databases::settings::System;
-use quorate_engine::support::escape::shell_word;
+use quorate_harness::support::escape::shell_word;
+use quorate_knowledge::databases::settings::System;
 
 use super::line::{Line, Word, option_of};
 use super::translate;

@@ -2,7 +2,7 @@
 //!
 //! Where a word could count in two ways, a warning says how it was taken.
 
-use quorate_engine::support::text::warn_once;
+use quorate_harness::support::text::warn_once;
 
 use super::databases::{is_named, named};
 use super::line::{Line, Word};

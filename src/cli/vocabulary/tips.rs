@@ -3,9 +3,9 @@
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command, Error, FromArgMatches as _};
-use quorate_engine::databases::settings::System;
-use quorate_engine::support::escape::shell_word;
-use quorate_engine::support::wording::list;
+use quorate_harness::support::escape::shell_word;
+use quorate_harness::support::wording::list;
+use quorate_knowledge::databases::settings::System;
 use tracing::subscriber::{NoSubscriber, with_default};
 
 use super::line::{Line, option_of};

@@ -1,6 +1,6 @@
 //! The public modules: those of the engine, and those that need more than the engine.
 
-pub use quorate_engine::compat::api::paths::*;
+pub use quorate_runs::compat::api::paths::*;
 
 pub mod report;
 
@@ -17,9 +17,14 @@ pub mod serve {
     pub use quorate_output::serve::Serving;
 }
 
+/// Real databases: how to find, start and query each, and what it guarantees.
+pub mod systems {
+    pub use quorate_drivers::compat::{SYSTEMS, named};
+    pub use quorate_runs::compat::api::paths::systems::*;
+}
+
 /// Workloads: which cluster runs, what clients do, which faults are injected, and the expected outcome.
 pub mod workload {
-    pub use quorate_engine::compat::api::paths::workload::*;
-
     pub use crate::cli::builtin::BuiltIn;
+    pub use quorate_runs::compat::api::paths::workload::*;
 }

@@ -1,22 +1,26 @@
 //! Results as text, JSON, HTML and SVG.
 
 use quorate_checker::{Certificate, Footing, KeyResult};
-use quorate_engine::campaigns::calibrate::{self, DetectionRate, Power};
-use quorate_engine::campaigns::compare::Comparison;
-use quorate_engine::campaigns::compare::verdict::Compared;
-use quorate_engine::campaigns::recommend::{Candidate, Ranked, Requirements};
-use quorate_engine::campaigns::torture::Tally;
-use quorate_engine::compat::api::paths::campaign::compare::ComparisonPlan;
-use quorate_engine::compat::api::workload::{Workload, to_specs};
-use quorate_engine::model::promise::Promise;
-use quorate_engine::model::quorum::Explanation;
-use quorate_engine::renamed;
-use quorate_engine::runs::judge::{Headline, Hierarchy, Judged};
-use quorate_engine::support::escape::csv_cell;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::worlds::Traffic;
-use quorate_output::report as inner;
+use quorate_harness::promise::Promise;
+use quorate_harness::quorum::Explanation;
+use quorate_harness::renamed;
+use quorate_harness::support::escape::csv_cell;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::Nanos;
+use quorate_harness::world::Traffic;
+use quorate_knowledge::compat::api::workload::{Workload, to_specs};
+use quorate_output::report::{
+    self as inner, Background, ComparisonReport, PageAnswer, RecommendationReport,
+};
+use quorate_runs::campaigns::calibrate::{self, DetectionRate, Power};
+use quorate_runs::campaigns::compare::Comparison;
+use quorate_runs::campaigns::compare::verdict::Compared;
+use quorate_runs::campaigns::recommend::{Candidate, Ranked, Requirements};
+use quorate_runs::campaigns::torture::Tally;
+use quorate_runs::compat::api::paths::campaign::compare::ComparisonPlan;
+use quorate_runs::judge::{Headline, Hierarchy, Judged};
+use serde_json::Value as Json;
+
 pub use quorate_output::report::{
     AxisUnit, ConditionResult, Diagram, FaultSpan, Faults, Operation, Plot, STYLE, Series,
     SpaceTimePicture, StalenessResult, Subject, Trace, VerdictFile, calibrated_json, campaign_json,
@@ -25,8 +29,6 @@ pub use quorate_output::report::{
     isolation_levels, junit, key_of_consistency, markdown, near_misses_text,
     not_linearizable_either, one_line, page, plots, policy, set_columns, staleness, wrap,
 };
-use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
-use serde_json::Value as Json;
 
 renamed! {
     type Story<'a> = Diagram<'a>;
@@ -222,10 +224,10 @@ impl Recommendation<'_> {
 
     fn with_plan<'p>(
         &'p self,
-        plan: &'p quorate_engine::campaigns::compare::ComparisonPlan,
-    ) -> quorate_engine::campaigns::recommend::Recommendation<'p> {
+        plan: &'p quorate_runs::campaigns::compare::ComparisonPlan,
+    ) -> quorate_runs::campaigns::recommend::Recommendation<'p> {
         let Self { system, requirements, candidates, others, ranked, comparison, .. } = *self;
-        quorate_engine::campaigns::recommend::Recommendation {
+        quorate_runs::campaigns::recommend::Recommendation {
             system,
             requirements,
             candidates,

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use quorate_checker::{BinaryWriter, Datum, Event, write_edn, write_jsonl};
-use quorate_engine::runs::source::Source;
-use quorate_engine::runs::trace::Trace;
-use quorate_engine::support::feature::missing_feature;
-use quorate_engine::support::wording::counted;
+use quorate_harness::support::feature::missing_feature;
+use quorate_harness::support::wording::counted;
+use quorate_runs::source::Source;
+use quorate_runs::trace::Trace;
 
 use super::{OperationsTable, write_trace_events};
 

@@ -1,7 +1,7 @@
 //! The column `exact` of a CSV table: what the other cells do not say, so that the history can be read back.
 
 use quorate_checker::{Datum, Event, EventKind};
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 
 /// The fields of the JSON object in one cell. In most rows, there are none.
 #[derive(Default)]

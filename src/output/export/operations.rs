@@ -5,8 +5,8 @@ use std::io::Write;
 use std::{array, mem};
 
 use quorate_checker::{Datum, Event, Process};
-use quorate_engine::compat::release::before_0_2;
-use quorate_engine::support::escape;
+use quorate_harness::compat::release::before_0_2;
+use quorate_harness::support::escape;
 
 use super::exact::Exact;
 use super::rows::{Row, Rows, VALUES, text};

@@ -1,9 +1,9 @@
 //! The result of a calibration as text and JSON.
 
-use quorate_engine::campaigns::calibrate::{DetectionRate, Power, false_alarms, survivors};
-use quorate_engine::model::protocol::Mutant;
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::workloads::RunSpec;
+use quorate_harness::protocol::Mutant;
+use quorate_knowledge::workloads::RunSpec;
+use quorate_runs::campaigns::calibrate::{DetectionRate, Power, false_alarms, survivors};
+use quorate_runs::judge::Headline;
 use serde_json::{Value as Json, json};
 
 use super::text::{counted, entry, title, wrap};

@@ -1,15 +1,15 @@
 //! The result of a campaign as text, JSON, JUnit XML and Markdown.
 
-use quorate_engine::campaigns::torture::live::{EpisodeCoverage, NearMisses, Scope};
-use quorate_engine::campaigns::torture::{
+use quorate_harness::promise::Condition;
+use quorate_harness::support::escape;
+use quorate_harness::support::time::show_duration;
+use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_runs::campaigns::torture::live::{EpisodeCoverage, NearMisses, Scope};
+use quorate_runs::campaigns::torture::{
     CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped,
 };
-use quorate_engine::model::promise::Condition;
-use quorate_engine::runs::judge::{Headline, Mark};
-use quorate_engine::runs::verdict::Tested;
-use quorate_engine::support::escape;
-use quorate_engine::support::time::show_duration;
-use quorate_engine::workloads::{Expectation, RunSpec};
+use quorate_runs::judge::{Headline, Mark};
+use quorate_runs::verdict::Tested;
 use serde_json::{Value as Json, json};
 
 use super::ci::suite;

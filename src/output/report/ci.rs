@@ -1,10 +1,10 @@
 //! Results for continuous integration: as one line, as JUnit XML, and as Markdown for a job summary.
 
 use maud::{Markup, PreEscaped, html};
-use quorate_engine::compat::release::before_0_2;
-use quorate_engine::runs::verdict::{Counterexample, VerdictFile};
-use quorate_engine::support::escape;
-use quorate_engine::support::fit::{fit, fit_lines};
+use quorate_harness::compat::release::before_0_2;
+use quorate_harness::support::escape;
+use quorate_runs::support::fit::{fit, fit_lines};
+use quorate_runs::verdict::{Counterexample, VerdictFile};
 
 use super::Document;
 
@@ -122,7 +122,7 @@ pub(super) fn block(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_engine::runs::judge::Headline;
+    use quorate_runs::judge::Headline;
     use serde_json::json;
 
     use super::*;

@@ -2,15 +2,15 @@
 
 use std::fmt::Write;
 
-use quorate_engine::model::promise::{
+use quorate_harness::promise::{
     DataCentreGuarantee, Hazards, data_centre_guarantees, goes_on_without, promise,
 };
-use quorate_engine::model::protocol::{Configuration, Level, Levels};
-use quorate_engine::model::quorum::{
+use quorate_harness::protocol::{Configuration, Level, Levels};
+use quorate_harness::quorum::{
     Explanation, QuorumProperties, ReadWriteSystem, Rule, Subject, Zone, fewest_in_common,
 };
-use quorate_engine::runs::judge::{InDataCentre, Judgement};
-use quorate_engine::support::time::show_duration;
+use quorate_harness::support::time::show_duration;
+use quorate_runs::judge::{InDataCentre, Judgement};
 use serde_json::{Value, json};
 
 use super::quorum::{availability, or_many};

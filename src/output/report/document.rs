@@ -2,11 +2,11 @@
 //! of them gets every caveat.
 
 use maud::{Markup, html};
-use quorate_engine::runs::judge::{Headline, Mark};
-use quorate_engine::runs::verdict::VerdictFile;
-use quorate_engine::support::escape;
-use quorate_engine::support::fit::{fit, fit_line, fit_lines};
-use quorate_engine::workloads::Caveats;
+use quorate_harness::support::escape;
+use quorate_knowledge::workloads::Caveats;
+use quorate_runs::judge::{Headline, Mark};
+use quorate_runs::support::fit::{fit, fit_line, fit_lines};
+use quorate_runs::verdict::VerdictFile;
 
 use super::ci::{Name, TestCase, suite};
 use super::layout::{items, wrap};

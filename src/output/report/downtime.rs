@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::fmt::Write as _;
 
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::runs::judge::{FaultCost, Outage};
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::SECOND;
-use quorate_engine::support::wording::counted;
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::SECOND;
+use quorate_harness::support::wording::counted;
+use quorate_runs::judge::{FaultCost, Outage};
 
 const ROWS_MAX: usize = 12;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_engine::runs::trace::FaultSpan;
+use quorate_runs::trace::FaultSpan;
 
 use super::chart::{Colour, places};
 

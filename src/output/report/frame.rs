@@ -1,7 +1,7 @@
 //! The frame of every HTML page.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 
 /// What a page says about itself.
 #[derive(Debug, Clone, Copy)]

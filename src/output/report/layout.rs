@@ -139,7 +139,7 @@ pub fn wrap(text: &str, first: usize, rest: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_engine::support::escape::shell_word;
+    use quorate_harness::support::escape::shell_word;
 
     #[test]
     fn the_first_of_several_texts_takes_one_line_and_shows_where_it_is_cut() {

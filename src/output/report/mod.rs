@@ -35,15 +35,12 @@ mod staleness;
 mod tested;
 mod text;
 
-pub use calibration::calibrated;
-pub use calibration::{calibrated_json, detection_power};
-pub use campaign::{campaign_json, near_misses_text};
+pub use calibration::{calibrated, calibrated_json, detection_power};
 pub use campaign::{
-    campaign_junit, campaign_markdown, campaign_screen, campaign_text, episodes_screen,
-    scope_screen,
+    campaign_json, campaign_junit, campaign_markdown, campaign_screen, campaign_text,
+    episodes_screen, near_misses_text, scope_screen,
 };
-pub use ci::skipped_junit;
-pub use ci::{junit, markdown, one_line};
+pub use ci::{junit, markdown, one_line, skipped_junit};
 pub use compare::{Answer as PageAnswer, ComparisonReport, HDR_HEADER, hdr_lines};
 pub use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
@@ -53,12 +50,10 @@ pub use diagram::Drawn;
 pub use document::Document;
 pub(crate) use frame::Head;
 pub(crate) use html::policy_of;
-pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
-pub use html::{diagram_count, page_with};
+pub use html::{SpaceTimePicture, Subject, diagram_count, fingerprint, page, page_with, policy};
 pub use keys::{documents_json, keys_json};
 pub(crate) use layout::items;
-pub use layout::{command_entry, continued_command};
-pub use layout::{entry, entry_at, set_columns, set_words, wrap};
+pub use layout::{command_entry, continued_command, entry, entry_at, set_columns, set_words, wrap};
 pub(crate) use nights::trend_policy;
 pub use nights::{
     NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
@@ -66,30 +61,28 @@ pub use nights::{
 pub use plots::{AxisUnit, Plot, Series, plots};
 pub use probe::ProbeReport;
 pub use promise::{guarantee_json, guarantee_text, survival};
-pub use quorate_engine::runs::trace::Builder as TraceBuilder;
-pub use quorate_engine::runs::trace::{FaultSpan, Faults, Operation, Trace};
-pub use quorate_engine::runs::verdict::{
+pub use quorate_knowledge::workloads::name::configuration;
+pub use quorate_runs::support::fit::fit;
+pub use quorate_runs::trace::{Builder as TraceBuilder, FaultSpan, Faults, Operation, Trace};
+pub use quorate_runs::verdict::{
     ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
 };
-pub use quorate_engine::support::fit::fit;
-pub use quorate_engine::workloads::name::configuration;
-pub use quorum::{explained, explained_json};
-pub use quorum::{explained_screen, quorum_headline};
+pub use quorum::{explained, explained_json, explained_screen, quorum_headline};
 pub use quorum_svg::drawing;
 pub use recommend::{Background, RecommendationReport, measured_requirements, unmet_in_simulation};
 pub use repository::Linted;
 pub use required::Required;
-use required::required;
 pub use run_gaps::gaps_of_run;
 pub use runs::{ListedRun, href, runs_junit, runs_page};
 pub use screen::{Rank, Screen};
-pub use spacetime::Diagram;
-pub use spacetime::{behind, script_picture};
+pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
-pub use text::{RunText, judged, run_screen, title};
 pub use text::{
-    counted, explanation, hierarchy, isolation, not_linearizable_either, other_violations,
+    RunText, counted, explanation, hierarchy, isolation, judged, not_linearizable_either,
+    other_violations, run_screen, title,
 };
+
+use required::required;
 
 /// The style sheet that all pages share.
 pub const STYLE: &str = concat!(include_str!("style/theme.css"), include_str!("style/base.css"));

@@ -1,10 +1,10 @@
 //! The result of a probe: what is declared, beside what was measured.
 
 use maud::{Markup, html};
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::runs::probe::{Observation, Probed};
-use quorate_engine::support::wording::counted;
-use quorate_engine::workloads::Caveats;
+use quorate_harness::support::wording::counted;
+use quorate_knowledge::workloads::Caveats;
+use quorate_runs::judge::Headline;
+use quorate_runs::probe::{Observation, Probed};
 use serde_json::{Value as Json, json};
 
 use super::ci::suite;

@@ -1,9 +1,9 @@
 //! The guarantee of a configuration, as text and as JSON.
 
-use quorate_engine::model::promise::{Condition, Promise, keeps_acknowledged};
-use quorate_engine::model::quorum::Explanation;
-use quorate_engine::workloads::name::configuration;
-use quorate_engine::workloads::{Remedy, RunSpec};
+use quorate_harness::promise::{Condition, Promise, keeps_acknowledged};
+use quorate_harness::quorum::Explanation;
+use quorate_knowledge::workloads::name::configuration;
+use quorate_knowledge::workloads::{Remedy, RunSpec};
 use serde_json::{Value, json};
 
 use super::data_centres::{data_centres_json, guaranteed};

@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use quorate_engine::model::quorum::{
+use quorate_harness::quorum::{
     BestStrategy, Explanation, Intersection, Names, NoStrategy, NodeSet, QuorumDistribution,
     QuorumProperties, ReadWriteSystem, Rule, TooMany, warnings,
 };
-use quorate_engine::support::time::show_duration;
-use quorate_engine::support::wording::percent;
+use quorate_harness::support::time::show_duration;
+use quorate_harness::support::wording::percent;
 use serde_json::{Value, json};
 
 use super::text::{counted, entry, wrap};

@@ -2,10 +2,10 @@
 //! intersection. Follows the reader's preference for dark or light.
 
 use maud::{Markup, html};
-use quorate_engine::model::quorum::{
+use quorate_harness::quorum::{
     Explanation, Intersection, Names, NodeSet, QuorumProperties, TooMany,
 };
-use quorate_engine::support::wording::percent;
+use quorate_harness::support::wording::percent;
 
 use super::chart::svg::{Picture, circle, line, path, rect, text};
 use super::chart::{THEME, Xy};

@@ -2,16 +2,14 @@
 
 use std::ops::Deref;
 
-use quorate_engine::campaigns::recommend::{
-    Candidate, Missed, Ranked, Recommendation, Requirements, named,
-};
-use quorate_engine::databases::settings::{Assumption, is_assumption};
-use quorate_engine::explain::{self, Requirement, Unmet};
-use quorate_engine::guarantee::RequiredModel;
-use quorate_engine::model::topology::Domain;
-use quorate_engine::support::escape::shell_word;
-use quorate_engine::support::time::{Nanos, show_duration};
-use quorate_engine::support::wording::{millis, percent_as_option, percent_in_table, percentile};
+use quorate_harness::support::escape::shell_word;
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::{millis, percent_as_option, percent_in_table, percentile};
+use quorate_knowledge::databases::settings::{Assumption, is_assumption};
+use quorate_knowledge::explain::{self, Requirement, Unmet};
+use quorate_knowledge::guarantee::{Missed, RequiredModel};
+use quorate_knowledge::topology::Domain;
+use quorate_runs::campaigns::recommend::{Candidate, Ranked, Recommendation, Requirements, named};
 use serde_json::{Value as Json, json};
 
 use super::text::guarantee;
@@ -280,8 +278,7 @@ fn instead(
 ) -> String {
     match missed {
         Missed::Consistency
-            if candidate.promise.condition
-                == quorate_engine::model::promise::Condition::Linearizable =>
+            if candidate.promise.condition == quorate_harness::promise::Condition::Linearizable =>
         {
             "linearizability needs perfect clocks".to_owned()
         }

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use quorate_engine::explain::{Examined, Finding, Level, Report, State};
-use quorate_engine::manifests::Skip;
-use quorate_engine::support::escape;
-use quorate_engine::support::wording::{abridged, capitalised, counted};
+use quorate_harness::support::escape;
+use quorate_harness::support::wording::{abridged, capitalised, counted};
+use quorate_knowledge::explain::{Examined, Finding, Level, Report, State};
+use quorate_knowledge::manifests::Skip;
+use quorate_runs::judge::repository;
 use serde_json::{Value, json};
 
 use super::{Required, entry, wrap};
@@ -76,7 +77,7 @@ impl Linted<'_> {
     }
 
     fn requirements(&self) -> Vec<String> {
-        let mut lines = self.required.lines(&|kind| self.report.mark_of(kind));
+        let mut lines = self.required.lines(&|kind| repository::mark_of(&self.report, kind));
         let is_excused =
             |finding: &Finding| finding.state != State::Open && finding.level != Level::Advice;
         if self.report.findings.iter().any(is_excused) {
@@ -127,7 +128,8 @@ impl Linted<'_> {
     }
 
     pub fn text(&self) -> String {
-        let mut out = wrap(&escape::line(&self.report.headline().to_string()), 0, 2) + "\n";
+        let mut out =
+            wrap(&escape::line(&repository::headline(&self.report).to_string()), 0, 2) + "\n";
         for finding in self.open() {
             let _ = writeln!(
                 out,
@@ -151,7 +153,8 @@ impl Linted<'_> {
     }
 
     pub fn markdown(&self) -> String {
-        let mut out = format!("# {}\n\n", escape::markdown(&self.report.headline().to_string()));
+        let mut out =
+            format!("# {}\n\n", escape::markdown(&repository::headline(&self.report).to_string()));
         if self.open().next().is_some() {
             out += "| where | kind | what | fix |\n|---|---|---|---|\n";
         }
@@ -179,7 +182,7 @@ impl Linted<'_> {
             .iter()
             .map(|(path, why)| json!({ "path": path, "why": why.to_string() }))
             .collect();
-        json!({ "verdict": self.report.headline(), "required": self.required.in_one_line(), "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
+        json!({ "verdict": repository::headline(&self.report), "required": self.required.in_one_line(), "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
     }
 
     /// Commands for a workflow of GitHub, which shows each at its line of a pull request.

@@ -1,8 +1,8 @@
 //! The requirements of a user in words, each on a line with its mark.
 
-use quorate_engine::explain::{Requirement, Requirements};
-use quorate_engine::model::topology::Domain;
-use quorate_engine::runs::judge::Mark;
+use quorate_knowledge::explain::{Requirement, Requirements};
+use quorate_knowledge::topology::Domain;
+use quorate_runs::judge::Mark;
 
 use super::{counted, entry};
 

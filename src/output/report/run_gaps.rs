@@ -3,7 +3,7 @@
 use std::fs;
 
 use quorate_checker::{Gap, StoredGaps};
-use quorate_engine::runs::store::RunDir;
+use quorate_runs::store::RunDir;
 
 use crate::report::earlier;
 

@@ -3,10 +3,10 @@
 use std::fmt::Write;
 
 use quorate_checker::{Atomicity, Visibility};
-use quorate_engine::runs::judge::OverallStaleness;
-use quorate_engine::support::statistics::quantile;
-use quorate_engine::support::time::{Nanos, show_duration};
-use quorate_engine::support::wording::{counted, percent};
+use quorate_harness::support::statistics::quantile;
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::{counted, percent};
+use quorate_runs::judge::OverallStaleness;
 
 /// How many reads were stale, and how stale they were.
 pub(super) fn stale_reads(staleness: &OverallStaleness) -> String {

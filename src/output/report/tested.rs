@@ -1,6 +1,6 @@
 //! The real system of a run, as entries of a text.
 
-use quorate_engine::runs::verdict::{Member, Tested};
+use quorate_runs::verdict::{Member, Tested};
 
 use super::layout::entry;
 

@@ -4,35 +4,35 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
-use quorate_engine::databases::live::Existing;
-use quorate_engine::explain::Requirements;
-use quorate_engine::model::client::Action;
-use quorate_engine::model::promise::{Condition, Promise};
-use quorate_engine::model::protocol::Object;
-use quorate_engine::runs::judge::gate::Marks;
-use quorate_engine::runs::judge::{
+use quorate_harness::client::Action;
+use quorate_harness::program::Interface;
+use quorate_harness::promise::{Condition, Promise};
+use quorate_harness::protocol::Object;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::plural;
+use quorate_harness::world::{Failovers, Traffic, WorldKind};
+use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::explain::Requirements;
+use quorate_knowledge::workloads::name::configuration;
+use quorate_knowledge::workloads::{
+    Caveats, DurabilityPromise, Expectation, NamedAnomaly, RunSpec, Symptom, Target,
+};
+use quorate_runs::judge::gate::Marks;
+use quorate_runs::judge::{
     DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Mark,
     Outcomes,
 };
-use quorate_engine::runs::run::{FinalReads, Recovery};
-use quorate_engine::runs::timing::{ReplicaComparison, StoreEvidence, Timing};
-use quorate_engine::runs::verdict::Tested;
-use quorate_engine::runs::verdict::caveats_of_run;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{Nanos, show_duration};
-pub use quorate_engine::support::wording::counted;
-use quorate_engine::support::wording::plural;
-use quorate_engine::workloads::name::configuration;
-use quorate_engine::workloads::{
-    Caveats, DurabilityPromise, Expectation, NamedAnomaly, RunSpec, Symptom,
-};
-use quorate_engine::worlds::program::Interface;
-use quorate_engine::worlds::{Failovers, Target, Traffic, WorldKind};
+use quorate_runs::run::{FinalReads, Recovery};
+use quorate_runs::timing::{ReplicaComparison, StoreEvidence, Timing};
+use quorate_runs::verdict::{Tested, caveats_of_run};
 
 use super::data_centres::held;
-pub(super) use super::layout::{command_entry, entry, items, wrap};
 use super::staleness::{in_detail, stale_reads};
 use super::{Document, Rank, Required, Screen};
+
+pub(super) use super::layout::{command_entry, entry, items, wrap};
+pub use quorate_harness::support::wording::counted;
 
 /// What follows the consistency models that a run did not violate.
 const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
@@ -318,7 +318,7 @@ fn servers(out: &mut String, workload: &RunSpec, store: &StoreEvidence) {
 }
 
 fn error_counts(out: &mut String, label: &str, errors: &[(&str, u64)]) {
-    for (place, line) in quorate_engine::runs::verdict::error_counts(errors).iter().enumerate() {
+    for (place, line) in quorate_runs::verdict::error_counts(errors).iter().enumerate() {
         entry(out, if place == 0 { label } else { "" }, line);
     }
 }

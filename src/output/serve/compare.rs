@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use quorate_engine::runs::judge::Outcomes;
-use quorate_engine::runs::timing::Quantiles;
-use quorate_engine::support::time::{SECOND, show_duration};
+use quorate_harness::support::time::{SECOND, show_duration};
+use quorate_runs::judge::Outcomes;
+use quorate_runs::timing::Quantiles;
 
 use super::address_of;
 use super::index::Entry;

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use quorate_checker::Verdict;
-use quorate_engine::runs::judge::Mark;
-use quorate_engine::runs::store::{RunDir, RunInfo, Status};
-use quorate_engine::workloads::{File as WorkloadFile, RunSpec};
+use quorate_knowledge::workloads::{File as WorkloadFile, RunSpec};
+use quorate_runs::judge::Mark;
+use quorate_runs::store::{RunDir, RunInfo, Status};
 
 use crate::report::{Contexts, VerdictFile, configuration, title};
 
@@ -152,8 +152,7 @@ impl RunIndex {
             };
         }
         match info.process {
-            Some(process) if quorate_engine::support::process::exists(process) => match info.status
-            {
+            Some(process) if quorate_platform::process::exists(process) => match info.status {
                 Status::Running => RunState::Running,
                 Status::Interrupted | Status::Finished => RunState::Checking,
             },

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use quorate_engine::support::time::show_duration;
-use quorate_engine::workloads::RunSpec;
+use quorate_harness::support::time::show_duration;
+use quorate_knowledge::workloads::RunSpec;
 
 use super::index::Entry;
 use super::page::{Page, badge, headline, legend};

@@ -24,21 +24,21 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use answer::{Hosts, Response, empty_answer, html_answer, json_answer, page_answer, refusal};
 use anyhow::{Context, Result};
-use follow::Followers;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use hyper_util::server::graceful::GracefulShutdown;
-use index::RunIndex;
 use percent_encoding::percent_decode_str;
-use quorate_engine::campaigns::nightly::{FINDINGS, Trend, has_nights};
+use quorate_runs::campaigns::nightly::{FINDINGS, Trend, has_nights};
 use tokio::net::TcpListener;
 
 use crate::report::{href, trend_page, trend_policy};
+use answer::{Hosts, Response, empty_answer, html_answer, json_answer, page_answer, refusal};
+use follow::Followers;
+use index::RunIndex;
 
 /// The state shared by all requests.
 #[derive(Debug)]
@@ -143,7 +143,7 @@ async fn route(site: Arc<Site>, request: &Request<Incoming>) -> Answered {
         #[cfg(not(feature = "zip"))]
         ["runs", _, "archive.zip"] => Err((
             StatusCode::NOT_IMPLEMENTED,
-            quorate_engine::support::feature::missing_feature("zip").to_string(),
+            quorate_harness::support::feature::missing_feature("zip").to_string(),
         )),
         ["runs", name, "files", ref path @ ..] => file(site, name.to_owned(), path.join("/")).await,
         // Browsers request it automatically.

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use maud::{Markup, html};
-use quorate_engine::support::escape::shell_path;
-use quorate_engine::worlds::WorldKind;
+use quorate_harness::support::escape::shell_path;
+use quorate_harness::world::WorldKind;
 
 use super::index::{Entry, RunState};
 use super::page::{Page, badge, headline, way_back};

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_engine::cluster::Replication;
-use quorate_engine::databases::settings::{DatabaseSetting, DatabaseSettings, System};
-use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, live};
-use quorate_engine::model::promise::Hazards;
-use quorate_engine::model::uses::Method;
+use quorate_harness::promise::Hazards;
+use quorate_harness::uses::Method;
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::databases::settings::{DatabaseSetting, DatabaseSettings, System};
+use quorate_knowledge::databases::{MODELLED_SYSTEMS, live};
 use serde::Deserialize;
 
 use super::page::{Page, code, codes};
@@ -112,7 +112,7 @@ fn the_page_is_current() {
     let rules: BTreeMap<String, Rule> = toml::from_str(include_str!("rules.toml")).unwrap();
     let mut names: BTreeSet<&str> = MODELLED_SYSTEMS.iter().map(|system| system.name).collect();
     assert_eq!(names, rules.keys().map(String::as_str).collect(), "the tables of rules.toml");
-    names.extend(SERVER_SYSTEMS.iter().map(|system| system.facts().name).chain(["mysql"]));
+    names.extend(live::System::startable().map(|system| system.facts().name).chain(["mysql"]));
 
     let mut page = Page::new("Databases");
     page.text(

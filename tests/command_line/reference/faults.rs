@@ -1,9 +1,8 @@
 //! `faults.md`: the table of faults, with the comments of their source files.
 
-use quorate_engine::databases::SERVER_SYSTEMS;
-use quorate_engine::databases::live::{RealCluster, System, commands_of};
-use quorate_engine::model::nemesis::{FaultKind, NodeKind, Part, SettingUnit, Targets};
-use quorate_engine::support::time::exact_duration;
+use quorate_harness::nemesis::{FaultKind, NodeKind, Part, SettingUnit, Targets};
+use quorate_harness::support::time::exact_duration;
+use quorate_knowledge::databases::live::{RealCluster, System, commands_of};
 
 use super::page::{Page, code, codes};
 use super::{grouped, source};
@@ -37,7 +36,7 @@ fn effect(kind: &FaultKind) -> String {
 fn places(kind: &FaultKind) -> String {
     let has = |nodes| kind.unsupported_by(nodes).is_none();
     let names = |works: bool| -> Vec<&str> {
-        let systems = SERVER_SYSTEMS.iter().copied().filter(|it| works_on(kind, it) == works);
+        let systems = System::startable().filter(|it| works_on(kind, it) == works);
         systems.map(|system| system.facts().name).collect()
     };
     let (with, without) = (names(true), names(false));
@@ -119,7 +118,7 @@ fn the_page_is_current() {
 #[test]
 fn systems_lists_the_faults_that_work() {
     let shell = crate::Shell::new();
-    for system in SERVER_SYSTEMS {
+    for system in System::startable() {
         let out = shell.quorate(&format!("systems {}", system.facts().name)).ends(0).out;
         let listed =
             out.split("\nmore faults").nth(1).unwrap().split("\nguarantees").next().unwrap();

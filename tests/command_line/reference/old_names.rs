@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_engine::compat::names::{MAX_RUNS, MAX_TRIED};
-use quorate_engine::databases::settings::System;
+use quorate_harness::compat::names::{MAX_RUNS, MAX_TRIED};
+use quorate_knowledge::databases::settings::System;
 
 use super::databases::REPLICAS;
 use super::page::{Page, code, codes};

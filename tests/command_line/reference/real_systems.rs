@@ -1,10 +1,10 @@
 //! The part of `databases.md` about `--system`. It uses the tables, since `quorate systems` also looks at what is installed.
 
-use quorate_engine::cluster::spec::ClusterSpec;
-use quorate_engine::databases::live::{Modes, RealCluster, Release, System};
-use quorate_engine::databases::{Access, ModeNames};
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::model::protocol::NODE_COUNT_MAX;
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::protocol::NODE_COUNT_MAX;
+use quorate_knowledge::cluster::spec::ClusterSpec;
+use quorate_knowledge::databases::live::{Modes, RealCluster, Release, System};
+use quorate_knowledge::databases::{Access, ModeNames};
 use serde_json::Value;
 
 use super::databases::REPLICAS;

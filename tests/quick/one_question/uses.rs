@@ -1,12 +1,12 @@
 //! What a method declares about a setting or a fault is what it does.
 
-use quorate_engine::cluster::Replication;
-use quorate_engine::databases::settings::{DatabaseSettings, Value};
-use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
-use quorate_engine::explain::{Options, Question};
-use quorate_engine::model::nemesis::{FaultKind, NodeKind};
-use quorate_engine::model::uses::{Method, Use};
-use quorate_engine::workloads::{File, Overrides};
+use quorate_harness::nemesis::{FaultKind, NodeKind};
+use quorate_harness::uses::{Method, Use};
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::databases::settings::{DatabaseSettings, Value};
+use quorate_knowledge::databases::{MODELLED_SYSTEMS, System, settings_of};
+use quorate_knowledge::explain::{Options, Question};
+use quorate_knowledge::workloads::{File, Overrides};
 
 use super::ask;
 use crate::shell::Shell;
@@ -121,7 +121,7 @@ fn real_nodes_get_a_setting_or_refuse_it_as_declared() {
     let replicas = &Replication::default();
     let mut wrong = Vec::new();
     // A run of RabbitMQ has no deployment to read the settings from: its nodes are not the replicas of a queue.
-    for server in SERVER_SYSTEMS.iter().filter(|server| server.facts().name != "rabbitmq") {
+    for server in System::startable().filter(|server| server.facts().name != "rabbitmq") {
         let Some(system) = settings_of(server).filter(|system| system.name == server.facts().name)
         else {
             continue;

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use maud::{Markup, html};
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 
 use super::{Colour, Xy, dark_style};
 

@@ -1,7 +1,7 @@
 use maud::html;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use quorate_engine::support::escape;
+use quorate_harness::support::escape;
 
 use super::svg::{self, Picture, Px};
 use super::*;

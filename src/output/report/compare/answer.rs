@@ -1,7 +1,7 @@
 //! What stands below the headline of a comparison.
 
-use quorate_engine::campaigns::compare::{Capacity, Scenario, WriteBackCost};
-use quorate_engine::support::time::show_duration;
+use quorate_harness::support::time::show_duration;
+use quorate_runs::campaigns::compare::{Capacity, Scenario, WriteBackCost};
 
 use super::choice::ChoiceReport;
 use super::{ComparisonReport, millis_in_table, percentile, rate};

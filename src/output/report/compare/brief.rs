@@ -1,6 +1,6 @@
 //! A comparison in brief: as grids over R and W, or else with one line for each row of a table.
 
-use quorate_engine::campaigns::compare::{ClientStats, Point, Scenario};
+use quorate_runs::campaigns::compare::{ClientStats, Point, Scenario};
 
 use super::choice::ChoiceReport;
 use super::names::distortions;

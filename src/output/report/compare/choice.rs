@@ -2,13 +2,13 @@
 
 use std::ops::Deref;
 
-use quorate_engine::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
-use quorate_engine::campaigns::compare::{Placed, Point, Scenario};
-use quorate_engine::campaigns::ranking::{Entry, Loss};
-use quorate_engine::campaigns::recommend::Missed;
-use quorate_engine::databases::settings::{DatabaseSetting, Value};
-use quorate_engine::support::time::Nanos;
-use quorate_engine::support::wording::percent_as_option;
+use quorate_harness::support::time::Nanos;
+use quorate_harness::support::wording::percent_as_option;
+use quorate_knowledge::databases::settings::{DatabaseSetting, Value};
+use quorate_knowledge::guarantee::Missed;
+use quorate_runs::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
+use quorate_runs::campaigns::compare::{Placed, Point, Scenario};
+use quorate_runs::campaigns::ranking::{Entry, Loss};
 
 use super::{millis_in_table, percent_in_table, rate};
 use crate::report::{counted, required};
@@ -53,7 +53,7 @@ impl ChoiceReport<'_> {
             let none = if plan
                 .rows
                 .iter()
-                .any(quorate_engine::campaigns::compare::Row::is_weakened_by_faults)
+                .any(quorate_runs::campaigns::compare::Row::is_weakened_by_faults)
             {
                 "use none of these: with each, the faults of the workload let reads miss acknowledged writes"
             } else {

@@ -1,12 +1,12 @@
 //! A comparison as CSV: a row for each configuration, and one for each zone of its clients.
 
-use quorate_engine::campaigns::compare::verdict::{full_name, row_name};
-use quorate_engine::campaigns::compare::{
+use quorate_harness::compat::release::{Release, before_0_2};
+use quorate_runs::campaigns::compare::verdict::{full_name, row_name};
+use quorate_runs::campaigns::compare::{
     Benchmark, ClientStats, LostWrites, Point, Row, stale_bound,
 };
-use quorate_engine::campaigns::statistics::Estimate;
-use quorate_engine::compat::release::{Release, before_0_2};
-use quorate_engine::runs::judge::Judgement;
+use quorate_runs::campaigns::statistics::Estimate;
+use quorate_runs::judge::Judgement;
 
 use super::ComparisonReport;
 use super::json::{bottleneck, verdict};
@@ -112,7 +112,7 @@ const COLUMNS: &[(&str, Field)] = &[
 impl ComparisonReport<'_> {
     /// With a confidence interval beside each estimate. `cell` escapes each field.
     pub fn csv(&self, cell: fn(&str) -> String) -> String {
-        let cell = if before_0_2() { quorate_engine::support::escape::raw_csv_cell } else { cell };
+        let cell = if before_0_2() { quorate_harness::support::escape::raw_csv_cell } else { cell };
         let names: Vec<&str> = COLUMNS.iter().map(|(name, _)| *name).collect();
         let (headings, names): (Vec<&str>, Vec<&str>) =
             comparison_columns(&names).into_iter().unzip();

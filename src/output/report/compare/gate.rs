@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use quorate_engine::campaigns::compare::Check;
-use quorate_engine::campaigns::compare::verdict::{Gated, Regressions, change, value};
+use quorate_runs::campaigns::compare::Check;
+use quorate_runs::campaigns::compare::verdict::{Gated, Regressions, change, value};
 use serde_json::{Value as Json, json};
 
 use super::rate;

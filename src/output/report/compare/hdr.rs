@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
-use quorate_engine::campaigns::compare::{Point, Sample};
-use quorate_engine::support::time::MILLISECOND;
+use quorate_harness::support::time::MILLISECOND;
+use quorate_runs::campaigns::compare::{Point, Sample};
 
 use super::{Compared, rate};
 
@@ -27,7 +27,7 @@ pub fn hdr_lines(
         .with_max_value_divisor(MILLISECOND as f64)
         .begin_log_with(&mut out, &mut serializer)?;
     // A tag has neither commas nor spaces.
-    let name = quorate_engine::support::escape::line(&compared.name(point.row))
+    let name = quorate_harness::support::escape::line(&compared.name(point.row))
         .replace(" = ", "=")
         .replace(", ", ";")
         .replace([',', ' '], ";");

@@ -1,10 +1,10 @@
 //! Heat maps over R and W, as SVG that uses the style sheet around it. All maps of a quantity have the same scale.
 
 use maud::{Markup, html};
-use quorate_engine::campaigns::compare::verdict::Group;
-use quorate_engine::campaigns::compare::{Point, Scenario};
-use quorate_engine::model::protocol::Configuration;
-use quorate_engine::support::wording;
+use quorate_harness::protocol::Configuration;
+use quorate_harness::support::wording;
+use quorate_runs::campaigns::compare::verdict::Group;
+use quorate_runs::campaigns::compare::{Point, Scenario};
 
 use super::ComparisonReport;
 use crate::report::chart::Xy;

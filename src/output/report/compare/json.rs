@@ -1,10 +1,10 @@
 //! A comparison as JSON.
 
-use quorate_engine::campaigns::compare::verdict::{database, full_name, row_name};
-use quorate_engine::campaigns::compare::{
+use quorate_harness::protocol::Setting;
+use quorate_runs::campaigns::compare::verdict::{database, full_name, row_name};
+use quorate_runs::campaigns::compare::{
     Bottleneck, Capacity, ClientStats, Placed, Point, Row, Scenario, Standing, Times, stale_bound,
 };
-use quorate_engine::model::protocol::Setting;
 use serde_json::{Value as Json, json};
 
 use super::choice::ChoiceReport;
@@ -25,7 +25,7 @@ impl ComparisonReport<'_> {
             .iter()
             .flat_map(|scenario| (0..plan.rows.len()).map(|row| (*scenario, row)));
         json!({
-            "version": quorate_engine::campaigns::compare::verdict::FORMAT.version,
+            "version": quorate_runs::campaigns::compare::verdict::FORMAT.version,
             "quorate": env!("CARGO_PKG_VERSION"),
             "date": self.provenance.map(|it| &it.date),
             "command": self.provenance.map(|it| &it.command),
@@ -95,7 +95,7 @@ impl ComparisonReport<'_> {
             "versions_behind_at_most": measured.behind,
             "age_ns": times(&measured.ages),
             "t_visibility_ns": measured.visibility(),
-            "predicted_t_visibility_ns": point.predicted.as_ref().and_then(quorate_engine::campaigns::compare::Measurements::visibility),
+            "predicted_t_visibility_ns": point.predicted.as_ref().and_then(quorate_runs::campaigns::compare::Measurements::visibility),
             "lost_writes": self.results.lost_writes.get(&point.row),
             "client_cpu_ns": measured.client_cpu(),
             "messages_per_operation": measured.messages(),

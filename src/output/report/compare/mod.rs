@@ -21,11 +21,12 @@ mod table;
 
 use std::ops::Deref;
 
+use quorate_harness::support::wording::{millis_in_table, percent_in_table, percentile};
+use quorate_runs::campaigns::compare::verdict::{Compared, rate};
+use quorate_runs::campaigns::statistics::Estimate;
+
 pub use hdr::{HDR_HEADER, hdr_lines};
 pub use page::Answer;
-use quorate_engine::campaigns::compare::verdict::{Compared, rate};
-use quorate_engine::campaigns::statistics::Estimate;
-use quorate_engine::support::wording::{millis_in_table, percent_in_table, percentile};
 
 /// Writes a comparison in each format.
 #[derive(Debug, Clone, Copy)]

@@ -1,12 +1,12 @@
 //! What the rows of a comparison are called, and how it was measured, in words.
 
-use quorate_engine::campaigns::compare::verdict::{database, row_name};
-use quorate_engine::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
-use quorate_engine::databases::live::RealCluster;
-use quorate_engine::model::protocol::Object;
-use quorate_engine::runs::verdict::Tested;
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::{Nanos, SECOND, show_duration};
+use quorate_harness::protocol::Object;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::{Nanos, SECOND, show_duration};
+use quorate_knowledge::databases::live::RealCluster;
+use quorate_runs::campaigns::compare::verdict::{database, row_name};
+use quorate_runs::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
+use quorate_runs::verdict::Tested;
 
 use super::{ComparisonReport, millis_in_table, percent_in_table, rate};
 use crate::report::counted;

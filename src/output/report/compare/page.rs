@@ -2,12 +2,13 @@
 //! condition.
 
 use maud::{Markup, html};
-use quorate_engine::campaigns::compare::verdict::{Provenance, Regressions, row_name};
-use quorate_engine::campaigns::compare::{ClientStats, Point, Scenario};
-use quorate_engine::campaigns::recommend::{Candidate, Missed, Ranked};
-use quorate_engine::campaigns::statistics::Estimate;
-use quorate_engine::model::promise::Condition;
-use quorate_engine::runs::judge::Mark;
+use quorate_harness::promise::Condition;
+use quorate_knowledge::guarantee::Missed;
+use quorate_runs::campaigns::compare::verdict::{Provenance, Regressions, row_name};
+use quorate_runs::campaigns::compare::{ClientStats, Point, Scenario};
+use quorate_runs::campaigns::recommend::{Candidate, Ranked};
+use quorate_runs::campaigns::statistics::Estimate;
+use quorate_runs::judge::Mark;
 
 use super::chart::inked;
 use super::choice::ChoiceReport;
@@ -332,9 +333,9 @@ fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark:
 
 #[cfg(test)]
 mod tests {
-    use quorate_engine::campaigns::recommend::{Requirements, candidates};
-    use quorate_engine::databases::settings::DatabaseConfig;
-    use quorate_engine::model::promise::Hazards;
+    use quorate_harness::promise::Hazards;
+    use quorate_knowledge::databases::settings::DatabaseConfig;
+    use quorate_runs::campaigns::recommend::{Requirements, candidates};
 
     use super::*;
 

@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use quorate_engine::campaigns::compare::verdict::row_name;
-use quorate_engine::campaigns::compare::{
+use quorate_harness::support::time::show_duration;
+use quorate_runs::campaigns::compare::verdict::row_name;
+use quorate_runs::campaigns::compare::{
     ClientStats, Point, Rates, Scenario, Standing, stale_bound,
 };
-use quorate_engine::campaigns::statistics::Estimate;
-use quorate_engine::support::time::show_duration;
+use quorate_runs::campaigns::statistics::Estimate;
 
 use super::choice::ChoiceReport;
 use super::names::troubles;

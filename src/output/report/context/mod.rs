@@ -15,16 +15,16 @@ use std::path::Path;
 
 use maud::Markup;
 use quorate_checker::{Certificate, KeyProof, Outcome};
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::runs::judge::Mark;
-use quorate_engine::runs::trace::{NONE, Trace};
-use quorate_engine::runs::verdict::VerdictFile;
-use quorate_engine::support::fit::fit;
-use quorate_engine::support::text::without_middle;
-use quorate_engine::support::time::{Nanos, SECOND};
-use quorate_engine::worlds::live::{
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::text::without_middle;
+use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_nodes::live::{
     Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG, NEMESIS,
 };
+use quorate_runs::judge::Mark;
+use quorate_runs::support::fit::fit;
+use quorate_runs::trace::{NONE, Trace};
+use quorate_runs::verdict::VerdictFile;
 
 use self::select::{Frequencies, Selection};
 use super::html::place_of_key;

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_engine::runs::store::RunDir;
-use quorate_engine::support::fit::fit;
-use quorate_engine::worlds::WorldKind;
-use quorate_engine::worlds::live::MERGED_LOG;
+use quorate_harness::world::WorldKind;
+use quorate_nodes::live::MERGED_LOG;
+use quorate_runs::store::RunDir;
+use quorate_runs::support::fit::fit;
 
 use super::Contexts;
 

@@ -1,12 +1,12 @@
 //! Contexts as HTML templates, which the script of a report copies into place.
 
 use maud::{Markup, html};
-use quorate_engine::model::nemesis::FaultKind;
-use quorate_engine::support::fit::{fit, fit_line};
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::support::wording::counted;
-use quorate_engine::worlds::live::{LEADER, MERGED_LOG, NEMESIS};
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::Nanos;
+use quorate_harness::support::wording::counted;
+use quorate_nodes::live::{LEADER, MERGED_LOG, NEMESIS};
+use quorate_runs::support::fit::{fit, fit_line};
 
 use super::{Context, Contexts, labelled, seconds};
 

@@ -7,10 +7,10 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::hash::BuildHasher as _;
 use std::ops::RangeInclusive;
 
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::text::without_numbers;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::worlds::live::{Fate, LEADER, LoggedMessage, NEMESIS};
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::text::without_numbers;
+use quorate_harness::support::time::Nanos;
+use quorate_nodes::live::{Fate, LEADER, LoggedMessage, NEMESIS};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::{Cited, Line};

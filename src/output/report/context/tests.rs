@@ -1,5 +1,5 @@
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::MILLISECOND;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::MILLISECOND;
 use rand::RngExt as _;
 
 use super::*;

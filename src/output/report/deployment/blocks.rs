@@ -1,8 +1,8 @@
 //! The parts of an answer, so that text and Markdown say the same.
 
 use maud::{Markup, html};
-use quorate_engine::support::escape;
-use quorate_engine::support::wording::capitalised;
+use quorate_harness::support::escape;
+use quorate_harness::support::wording::capitalised;
 
 use crate::report::layout::in_users_words;
 use crate::report::text::command_entry;

@@ -1,7 +1,7 @@
 //! The facts that an answer rests on, and their origins.
 
-use quorate_engine::explain::{Fact, Group};
-use quorate_engine::model::topology::{Node, Origin};
+use quorate_knowledge::explain::{Fact, Group};
+use quorate_knowledge::topology::{Node, Origin};
 use serde_json::{Value, json};
 
 use super::Explained;
@@ -39,7 +39,7 @@ impl Explained<'_> {
         }
         let mut blocks = vec![Block::Heading("Where the facts come from".to_owned())];
         let nodes = self.deployment.topology.nodes.iter().map(|node| {
-            let mut facts = node.facts();
+            let mut facts = Fact::of_node(node);
             // A node that nothing is said about is up, which would fill every line.
             facts.retain(|fact| {
                 fact.origin != Origin::Assumed || fact.name != "state" || node.is_down
@@ -63,7 +63,7 @@ impl Explained<'_> {
             return Value::Null;
         }
         let nodes = self.deployment.topology.nodes.iter();
-        let nodes = nodes.map(|node| json!({ "name": node.name, "facts": node.facts() }));
+        let nodes = nodes.map(|node| json!({ "name": node.name, "facts": Fact::of_node(node) }));
         let datasets = self.deployment.datasets.iter();
         let datasets =
             datasets.map(|one| json!({ "name": one.name, "facts": self.deployment.facts(one) }));

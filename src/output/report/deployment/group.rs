@@ -1,8 +1,8 @@
 //! What holds for a group of datasets.
 
-use quorate_engine::databases::settings::{Assumption, System, is_assumption};
-use quorate_engine::explain::{Group, Guarantee, Requirement, Within, operations};
-use quorate_engine::model::topology::{Clients, Domain, Service, Tolerance, some_of};
+use quorate_knowledge::databases::settings::{Assumption, System, is_assumption};
+use quorate_knowledge::explain::{Group, Guarantee, Requirement, Within, operations};
+use quorate_knowledge::topology::{Clients, Domain, Service, Tolerance, some_of};
 
 use super::{Block, Explained};
 use crate::report::quorum::availability;
@@ -83,7 +83,7 @@ impl Explained<'_> {
         let reason =
             Some(promise.reason.clone()).filter(|_| is_long && tolerance.clients.len() == 1);
         let keeps = group.answer.guarantee.keeps_acknowledged.filter(|keeps| {
-            *keeps && promise.condition > quorate_engine::model::promise::Condition::WrittenValues
+            *keeps && promise.condition > quorate_harness::promise::Condition::WrittenValues
         });
         let remedies = &group.remedies;
         let mut remedies: Vec<String> = remedies

@@ -1,8 +1,8 @@
 //! An answer as JSON.
 
-use quorate_engine::cluster::Unknown;
-use quorate_engine::explain::{Answer, Change, Group, Within};
-use quorate_engine::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure};
+use quorate_knowledge::cluster::Unknown;
+use quorate_knowledge::explain::{Answer, Change, Group, Within};
+use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure};
 use serde_json::{Map, Value, json};
 
 use super::Explained;
@@ -97,7 +97,7 @@ impl Explained<'_> {
             |(name, problem): &(String, String)| json!({ "dataset": name, "problem": problem });
         let ([may_stop, needed], now) = (self.stoppable(), self.review.now());
         let nodes = self.deployment.topology.nodes.iter();
-        let member = |node: &quorate_engine::model::topology::Node| {
+        let member = |node: &quorate_knowledge::topology::Node| {
             let roles: Vec<&str> = node.roles.iter().map(|role| role.name()).collect();
             json!({ "name": node.name, "region": node.region, "rack": node.rack, "roles": roles, "down": node.is_down })
         };

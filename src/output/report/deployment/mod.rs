@@ -8,19 +8,20 @@ mod plans;
 mod settings;
 mod steps;
 
-use blocks::Block;
-use quorate_engine::cluster::{Deployment, Unknown};
-use quorate_engine::databases::settings::Assumption;
-use quorate_engine::explain::{Answers, Conclusion, Outcome, Review, operations};
-use quorate_engine::model::promise::Condition;
-use quorate_engine::model::topology::some_of;
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::runs::judge::gate::{self, assuming};
-use quorate_engine::support::wording::capitalised;
-pub use steps::steps_text;
+use quorate_harness::promise::Condition;
+use quorate_harness::support::wording::capitalised;
+use quorate_knowledge::cluster::{Deployment, Unknown};
+use quorate_knowledge::databases::settings::Assumption;
+use quorate_knowledge::explain::{Answers, Conclusion, Outcome, Review, operations};
+use quorate_knowledge::topology::some_of;
+use quorate_runs::judge::Headline;
+use quorate_runs::judge::gate::{self, assuming};
 
 use super::layout::first_in_one_line;
 use super::{Rank, Required, Screen, counted};
+use blocks::Block;
+
+pub use steps::steps_text;
 
 /// So many groups of datasets are described in full, unless all details are asked for.
 const GROUPS_IN_FULL: usize = 1;
@@ -214,7 +215,7 @@ impl Explained<'_> {
 
     pub fn screen(&self) -> Screen {
         let mut screen = Screen::from(super::wrap(
-            &quorate_engine::support::escape::line(&self.headline()),
+            &quorate_harness::support::escape::line(&self.headline()),
             0,
             2,
         ));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use quorate_engine::explain::{Action, Answer, Change, Restart, Step};
+use quorate_knowledge::explain::{Action, Answer, Change, Restart, Step};
 
 use super::{Block, Explained, group};
 use crate::report::counted;

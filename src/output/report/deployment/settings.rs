@@ -1,7 +1,7 @@
 //! What each combination of the settings of a user's own server guarantees.
 
-use quorate_engine::explain::Question;
-use quorate_engine::model::promise::Condition;
+use quorate_harness::promise::Condition;
+use quorate_knowledge::explain::Question;
 use serde_json::{Value, json};
 
 use super::Explained;

@@ -1,6 +1,6 @@
 //! The table of the steps of a runbook.
 
-use quorate_engine::explain::StepAnswer;
+use quorate_knowledge::explain::StepAnswer;
 
 use super::blocks::{self, Block};
 use crate::report::counted;

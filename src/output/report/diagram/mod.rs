@@ -3,10 +3,10 @@
 mod boxes;
 
 use maud::{Markup, html};
-use quorate_engine::explain::{Diagram, Group, Ruled};
-use quorate_engine::model::topology::{BlockingSets, Clients, Domain, Rules, some_of};
-use quorate_engine::support::escape;
-use quorate_engine::support::wording::counted;
+use quorate_harness::support::escape;
+use quorate_harness::support::wording::counted;
+use quorate_knowledge::explain::{Diagram, Group, Ruled};
+use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Rules, some_of};
 use serde_json::{Value, json};
 
 use super::chart::svg::{Picture, moved, text};

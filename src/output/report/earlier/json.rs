@@ -3,10 +3,10 @@
 //! An old JSON field stands beside the one that replaced it. Where releases disagree on the value of one field or on the
 //! place of one column, no output suits both, and `QUORATE_COMPAT` chooses the release.
 
-use quorate_engine::campaigns::earlier;
-use quorate_engine::campaigns::torture::{CampaignManifest, Tally, UNDECIDED};
-use quorate_engine::compat::json::copy;
-use quorate_engine::compat::release::Release;
+use quorate_harness::compat::release::Release;
+use quorate_runs::campaigns::earlier;
+use quorate_runs::campaigns::torture::{CampaignManifest, Tally, UNDECIDED};
+use quorate_runs::compat::json::copy;
 use serde_json::Value as Json;
 
 /// Adds the old fields to the figures of a quorum system.

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use quorate_checker::Gap;
-use quorate_engine::runs::store::{RunDir, Status};
+use quorate_runs::store::{RunDir, Status};
 
 use crate::report::VerdictFile;
 

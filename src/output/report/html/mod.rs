@@ -13,22 +13,22 @@ use std::fmt::Write as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use column::column;
 use maud::{PreEscaped, html};
-use proofs::{Proofs, cited};
 use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Value};
-use quorate_engine::runs::trace::{FaultSpan, NONE, Operation, Trace};
-use quorate_engine::runs::verdict::VerdictFile;
-use quorate_engine::support::fit::{fit, fit_lines};
-use quorate_engine::worlds::{TrafficTimeline, WorldKind};
-use sample::{OPERATIONS_MAX, Sample};
+use quorate_harness::world::{TrafficTimeline, WorldKind};
+use quorate_runs::support::fit::{fit, fit_lines};
+use quorate_runs::trace::{FaultSpan, NONE, Operation, Trace};
+use quorate_runs::verdict::VerdictFile;
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
-use texts::Texts;
 
 use super::faults::kinds;
 use super::plots::{epoch, plots};
 use super::{Contexts, Document, Head};
+use column::column;
+use proofs::{Proofs, cited};
+use sample::{OPERATIONS_MAX, Sample};
+use texts::Texts;
 
 /// The version of the JSON document in the page.
 const VERSION: u32 = 1;
@@ -127,7 +127,7 @@ fn nodes_by_origin(subject: &Subject) -> Option<&'static str> {
 /// Escapes JSON so that it cannot close its `script` element. The escaped characters only occur in strings.
 fn inside_script(json: &str) -> String {
     let mut safe = String::with_capacity(json.len());
-    for c in quorate_engine::support::escape::json(json).chars() {
+    for c in quorate_harness::support::escape::json(json).chars() {
         match c {
             '<' | '>' | '&' => {
                 let _ = write!(safe, "\\u{:04x}", u32::from(c));
@@ -145,7 +145,7 @@ pub fn policy() -> String {
 
 /// The policy of a report that this or an earlier release wrote; `None` for any other page.
 pub(crate) fn policy_of(page: &str) -> Option<String> {
-    let earlier = quorate_engine::compat::run::REPORT_FINGERPRINTS.map(policy_for);
+    let earlier = quorate_knowledge::compat::run::REPORT_FINGERPRINTS.map(policy_for);
     std::iter::once(policy()).chain(earlier).find(|policy| page.contains(policy))
 }
 

@@ -1,10 +1,10 @@
 //! How a night differs from earlier nights, with which every view of it begins.
 
 use maud::{Markup, html};
-use quorate_engine::campaigns::nightly::{Change, Direction, Night, Status};
-use quorate_engine::support::escape;
-use quorate_engine::support::fit::{fit, fit_line};
-use quorate_engine::support::toml_text::TomlText as _;
+use quorate_harness::support::escape;
+use quorate_harness::support::toml_text::TomlText as _;
+use quorate_runs::campaigns::nightly::{Change, Direction, Night, Status};
+use quorate_runs::support::fit::{fit, fit_line};
 
 use super::day;
 use crate::report::text::entry;

@@ -8,22 +8,22 @@ mod regressions;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-pub use page::trend_page;
-pub(crate) use page::trend_policy;
-pub(super) use page::{document, tone};
-use quorate_engine::campaigns::nightly::{Finding, Night, OfWorkload, Regression, Saved, Status};
-use quorate_engine::campaigns::torture::{Metric, grouped};
-use quorate_engine::support::escape;
-use quorate_engine::support::fit::fit;
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::toml_text::TomlText as _;
-use quorate_engine::support::wording;
-use quorate_engine::workloads::Caveats;
-pub use regressions::{regressions_junit, regressions_markdown, regressions_text};
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::toml_text::TomlText as _;
+use quorate_harness::support::{escape, wording};
+use quorate_knowledge::workloads::Caveats;
+use quorate_runs::campaigns::nightly::{Finding, Night, OfWorkload, Regression, Saved, Status};
+use quorate_runs::campaigns::torture::{Metric, grouped};
+use quorate_runs::support::fit::fit;
 
 use super::ci::{TestCase, block, suite};
 use super::text::{counted, entry, wrap};
 use super::{Document, Rank, Screen};
+
+pub use page::trend_page;
+pub(crate) use page::trend_policy;
+pub(super) use page::{document, tone};
+pub use regressions::{regressions_junit, regressions_markdown, regressions_text};
 
 /// The text and the Markdown name at most this many findings that were not seen, the latest ones.
 const NOT_SEEN_MAX: usize = 10;

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use maud::{Markup, html};
-use quorate_engine::campaigns::nightly::{Finding, Night, Saved, Sightings, Trend, sightings};
-use quorate_engine::campaigns::torture::grouped;
-use quorate_engine::runs::judge::Headline;
-use quorate_engine::support::fit::{fit, fit_line, fit_lines};
-use quorate_engine::support::time::{SECOND, show_duration};
-use quorate_engine::workloads::File;
+use quorate_harness::support::time::{SECOND, show_duration};
+use quorate_knowledge::workloads::File;
+use quorate_runs::campaigns::nightly::{Finding, Night, Saved, Sightings, Trend, sightings};
+use quorate_runs::campaigns::torture::grouped;
+use quorate_runs::judge::Headline;
+use quorate_runs::support::fit::{fit, fit_line, fit_lines};
 
 use super::chart::chart;
 use super::{acceptance, changes, known_entry, runs, sighting, tested};

@@ -1,10 +1,10 @@
 //! The results of regression tests as text, Markdown and JUnit XML.
 
-use quorate_engine::campaigns::nightly::Regression;
-use quorate_engine::runs::judge::{Headline, Mark};
-use quorate_engine::support::escape;
-use quorate_engine::support::fit::{fit, fit_lines};
-use quorate_engine::support::wording::percent;
+use quorate_harness::support::escape;
+use quorate_harness::support::wording::percent;
+use quorate_runs::campaigns::nightly::Regression;
+use quorate_runs::judge::{Headline, Mark};
+use quorate_runs::support::fit::{fit, fit_lines};
 
 use crate::report::Document;
 use crate::report::ci::{TestCase, suite};

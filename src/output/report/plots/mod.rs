@@ -6,11 +6,12 @@ mod picture;
 mod series;
 mod traffic;
 
-use pen::Pen;
 use quorate_checker::Outcome;
-use quorate_engine::runs::trace::Trace;
-use quorate_engine::worlds::TrafficTimeline;
+use quorate_harness::world::TrafficTimeline;
+use quorate_runs::trace::Trace;
 use serde_json::{Value as Json, json};
+
+use pen::Pen;
 use series::{Buckets, clocks, concurrency, latencies};
 
 /// Maximum number of points in a series of dots.

@@ -1,11 +1,11 @@
 //! Plots as SVG and PNG files, which show the same shapes.
 
 use maud::html;
-use quorate_engine::runs::trace::Trace;
-use quorate_engine::support::escape;
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::{SECOND, show_duration};
-use quorate_engine::support::wording::percent;
+use quorate_harness::support::escape;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::{SECOND, show_duration};
+use quorate_harness::support::wording::percent;
+use quorate_runs::trace::Trace;
 
 use super::{AxisUnit, Pen, Plot, epoch};
 use crate::report::chart::svg::Picture;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use quorate_checker::Outcome;
-use quorate_engine::runs::judge::quantile;
-use quorate_engine::runs::trace::{Operation, Trace};
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::SECOND;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::SECOND;
+use quorate_runs::judge::quantile;
+use quorate_runs::trace::{Operation, Trace};
 use rand::seq::index;
 
 use super::{POINTS_MAX, Series};

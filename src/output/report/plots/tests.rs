@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 use quorate_checker::{Format, Reader};
-use quorate_engine::worlds::TrafficSample;
+use quorate_harness::world::TrafficSample;
 
 use super::*;
 use crate::report::chart::tests::{hostile_names, seeded, texts};
@@ -108,7 +108,7 @@ proptest! {
         trace.end = end;
         let plot = plot_of(unit, vec![Series { is_line, points, ..series_of(&name, None) }]);
         let shown = texts(&plot.svg(&trace).unwrap());
-        let name = quorate_engine::support::escape::line(&name);
+        let name = quorate_harness::support::escape::line(&name);
         prop_assert!(name.ends_with(shown.last().unwrap().trim_start_matches('…')), "{shown:?}");
         #[cfg(feature = "png")]
         prop_assert!(plot.png(&trace).unwrap().starts_with(b"\x89PNG"));

@@ -1,7 +1,7 @@
 //! Traffic between nodes over time.
 
-use quorate_engine::support::time::{Nanos, SECOND};
-use quorate_engine::worlds::{NodeTraffic, TrafficTimeline};
+use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_harness::world::{NodeTraffic, TrafficTimeline};
 
 use super::Series;
 

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_checker::{Budget, Certificate, Datum, KeyProof};
-use quorate_engine::model::protocol::Key;
-use quorate_engine::runs::judge::judge;
-use quorate_engine::runs::run::simulate_recording;
-use quorate_engine::runs::trace::Trace;
-use quorate_engine::runs::verdict::VerdictFile;
-use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{MILLISECOND, Nanos};
-use quorate_engine::workloads::RunSpec;
-use quorate_engine::worlds::trace::{Recording, SpaceTime};
+use quorate_harness::protocol::Key;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos};
+use quorate_harness::trace::{Recording, SpaceTime};
+use quorate_knowledge::workloads::RunSpec;
+use quorate_runs::judge::judge;
+use quorate_runs::run::simulate_recording;
+use quorate_runs::trace::Trace;
+use quorate_runs::verdict::VerdictFile;
 
 use super::Diagram;
 use crate::report::html::{SpaceTimePicture, place_of_key};

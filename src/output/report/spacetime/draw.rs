@@ -2,12 +2,12 @@
 
 use maud::{Markup, html};
 use quorate_checker::{EventKind, Outcome};
-use quorate_engine::model::client::{Action, classify};
-use quorate_engine::model::protocol::{NodeId, Value};
-use quorate_engine::support::fit::{fit, fit_line};
-use quorate_engine::support::sort::StableSort as _;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
+use quorate_harness::client::{Action, classify};
+use quorate_harness::protocol::{NodeId, Value};
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::time::Nanos;
+use quorate_harness::trace::{Ending, LossReason, MessageSpan, OperationSpan};
+use quorate_runs::support::fit::{fit, fit_line};
 
 use super::labels::{Area, Obstacles};
 use super::layout::{CHARACTER, FAULT_HEIGHT, LEFT, Layout, label_width};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use quorate_engine::model::protocol::NodeId;
-use quorate_engine::support::time::Nanos;
+use quorate_harness::protocol::NodeId;
+use quorate_harness::support::time::Nanos;
 
 use super::letter;
 use super::scene::Scene;

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use maud::Markup;
-use quorate_engine::compat::interned;
-use quorate_engine::model::client::{Action, Operation, Response};
-use quorate_engine::model::protocol::NodeId;
-use quorate_engine::support::fit::fit;
-use quorate_engine::support::time::Nanos;
-use quorate_engine::worlds::live::{Fate, LoggedMessage};
-use quorate_engine::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
+use quorate_harness::client::{Action, Operation, Response};
+use quorate_harness::protocol::NodeId;
+use quorate_harness::support::time::Nanos;
+use quorate_harness::trace::{Ending, LossReason, MessageSpan, OperationSpan};
+use quorate_knowledge::compat::interned;
+use quorate_nodes::live::{Fate, LoggedMessage};
+use quorate_runs::support::fit::fit;
 
 use super::draw;
 use super::scene::Scene;

@@ -11,10 +11,12 @@ mod scene;
 
 pub use behind::{behind, script_picture};
 pub(super) use logged::of_logged_messages;
-use quorate_engine::model::client::{Action, Response};
-use quorate_engine::model::protocol::Key;
-use quorate_engine::support::time::{Nanos, show_duration};
-use quorate_engine::worlds::trace::{OperationSpan, SpaceTime};
+
+use quorate_harness::client::{Action, Response};
+use quorate_harness::protocol::Key;
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::trace::{OperationSpan, SpaceTime};
+
 use scene::Scene;
 
 /// The style of pictures in their own files.

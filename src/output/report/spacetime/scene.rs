@@ -2,12 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_engine::model::nemesis::{FaultAction, Link};
-use quorate_engine::model::protocol::{NodeId, Value};
-use quorate_engine::support::time::Nanos;
-use quorate_engine::worlds::trace::{
-    Incident, MessageSpan, OperationSpan, ReplicaValue, SpaceTime,
-};
+use quorate_harness::nemesis::{FaultAction, Link};
+use quorate_harness::protocol::{NodeId, Value};
+use quorate_harness::support::time::Nanos;
+use quorate_harness::trace::{Incident, MessageSpan, OperationSpan, ReplicaValue, SpaceTime};
 
 use super::{Diagram, duration, told};
 

@@ -1,0 +1,331 @@
+//! The client of a server whose HTTP requests the workload gives as templates.
+
+use quorate_knowledge::databases::live::AnyClient;
+use quorate_knowledge::databases::own::DIFFERS;
+mod context;
+
+use std::sync::Arc;
+
+use hyper::header::{CONTENT_TYPE, HeaderValue, LOCATION};
+use hyper::{HeaderMap, Request as HttpRequest, Uri};
+use quorate_harness::client::{
+    Action, Client, KnownError, Operation, Request, Response, corrupt_text,
+};
+use quorate_harness::protocol::NodeId;
+use quorate_harness::protocol::promise::Condition;
+use quorate_knowledge::cluster::http::{Http, NoAnswer};
+use quorate_knowledge::cluster::own_server::{
+    HttpApi, RequestTemplate, ResponsePattern, filled, variables_in,
+};
+use quorate_knowledge::cluster::spec::ClusterSpec;
+use quorate_knowledge::databases::common::own::functions;
+use quorate_knowledge::databases::live::{Cluster, Member};
+use serde_json::Value as Json;
+
+/// Nodes that disagree about their leader may send a client in a circle.
+const REDIRECTS_MAX: usize = 3;
+
+static REDIRECTED: KnownError =
+    KnownError::fail("", "redirected", "the node refers the client to another one");
+
+pub(crate) fn client(cluster: &Arc<Cluster>, api: Arc<HttpApi>) -> AnyClient {
+    AnyClient::new(Templated::new(cluster, api))
+}
+
+struct Templated {
+    cluster: Arc<Cluster>,
+    api: Arc<HttpApi>,
+    /// The variables of the settings.
+    settings: Vec<(&'static str, String)>,
+    /// By node.
+    connections: Vec<Http>,
+    /// That of the last request, if it was a read.
+    context: Json,
+}
+
+impl Templated {
+    fn new(cluster: &Arc<Cluster>, api: Arc<HttpApi>) -> Self {
+        let connections = cluster.ids().map(|_| Http::default()).collect();
+        Self {
+            cluster: Arc::clone(cluster),
+            api,
+            settings: cluster.spec().variables(),
+            connections,
+            context: Json::Null,
+        }
+    }
+
+    async fn send(
+        &mut self,
+        mut node: NodeId,
+        operation: Operation,
+        template: &RequestTemplate,
+    ) -> Result<Response, NoAnswer> {
+        let context = Some(self.context.take())
+            .filter(|_| operation.action != Action::Read)
+            .unwrap_or_default();
+        let variables = [variables(operation), self.settings.clone()].concat();
+        let fill = |template: &str, context: String| {
+            filled(template, &[&variables[..], &[("CONTEXT", context)]].concat())
+        };
+        let mut path = fill(&template.path, context::in_path(&context));
+        let body = fill(&template.body, context::in_body(&context, &template.body));
+        for _ in 0..=REDIRECTS_MAX {
+            let mut request = HttpRequest::builder().method(template.method.clone()).uri(&path);
+            for (name, value) in &self.api.headers {
+                if !context.is_null() || variables_in(value).all(|name| name != "CONTEXT") {
+                    request = request.header(name, fill(value, context::in_header(&context)));
+                }
+            }
+            let has_type = request.headers_ref().is_some_and(|all| all.contains_key(CONTENT_TYPE));
+            if body.starts_with(['{', '[']) && !has_type {
+                request = request.header(CONTENT_TYPE, "application/json");
+            }
+            let server = self.cluster.node(node).endpoint(0);
+            let connection = &mut self.connections[usize::from(node)];
+            let (answer, headers) = connection.exchange(server, request, body.clone()).await?;
+            let said = String::from_utf8_lossy(&answer.body);
+            let location = headers.get(LOCATION).and_then(|location| location.to_str().ok());
+            // After 303, the request has been carried out.
+            let Some(location) =
+                location.filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
+            else {
+                let response =
+                    meaning(&self.api, self.cluster.spec(), operation, answer.status, &said);
+                return Ok(self.keep_context(response, &headers, &said));
+            };
+            match self.target(node, location) {
+                _ if !self.api.follows_redirects => break,
+                Some(target) => {
+                    if target.0 != node {
+                        let _ = self.cluster.spec().observed.was_redirected.set(());
+                    }
+                    (node, path) = target;
+                }
+                None => {
+                    let text = format!("{} to {location}, which is no node", answer.status);
+                    return Ok(Response::Error(
+                        self.cluster.spec().meaning(&KnownError::UNKNOWN, &text),
+                    ));
+                }
+            }
+        }
+        Ok(Response::Error(&REDIRECTED))
+    }
+
+    /// A read that has found values, but no context that can be passed on, is malformed.
+    fn keep_context(&mut self, response: Response, headers: &HeaderMap, body: &str) -> Response {
+        let place = self.api.context.as_ref().filter(|_| self.cluster.spec().keeps_siblings());
+        let Some((place, siblings)) = place.zip(functions::siblings_in(&response)) else {
+            return response;
+        };
+        match context::find(place, headers, body)
+            .filter(|found| HeaderValue::try_from(context::in_header(found)).is_ok())
+        {
+            Some(found) => self.context = found,
+            None if siblings.is_empty() => {}
+            None => {
+                return Response::malformed(&format!("{} (no context at `{place}`)", body.trim()));
+            }
+        }
+        response
+    }
+
+    /// The node and the path of a redirect; `None` if it leads out of the cluster.
+    fn target(&self, from: NodeId, location: &str) -> Option<(NodeId, String)> {
+        let uri: Uri = location.parse().ok()?;
+        let is_at = |member: &Member, host| {
+            (member.name == host || member.ip.to_string() == host)
+                && member.port == Some(uri.port_u16().unwrap_or(80))
+        };
+        let node = match uri.host() {
+            None => from,
+            Some(host) => self.cluster.ids().find(|id| is_at(self.cluster.node(*id), host))?,
+        };
+        Some((node, uri.path_and_query()?.to_string()))
+    }
+}
+
+impl Client for Templated {
+    async fn invoke(&mut self, Request { node, operation, .. }: Request) -> Response {
+        let api = Arc::clone(&self.api);
+        let name = match operation.action {
+            Action::Cas { expected: None, .. } => "create",
+            action => functions::name(self.cluster.spec().clients.object, action),
+        };
+        let Some(template) = api.templates.get(name) else { return Response::Unavailable };
+        match self.send(node, operation, template).await {
+            Ok(response) => response,
+            Err(NoAnswer::Refused) => Response::Refused,
+            Err(NoAnswer::Broken) => Response::ConnectionLost,
+        }
+    }
+
+    fn disconnect(&mut self) {
+        self.connections.iter_mut().for_each(Http::close);
+    }
+}
+
+fn variables(Operation { key, action }: Operation) -> Vec<(&'static str, String)> {
+    let expected = if let Action::Cas { expected, .. } = action { expected } else { None };
+    let all =
+        [("KEY", Some(key.into())), ("VALUE", functions::argument(action)), ("EXPECTED", expected)];
+    all.into_iter().filter_map(|(name, number)| Some((name, number?.to_string()))).collect()
+}
+
+/// Interprets a response. Whatever the workload does not explain has an unknown outcome.
+fn meaning(
+    api: &HttpApi,
+    spec: &ClusterSpec,
+    operation: Operation,
+    status: u16,
+    body: &str,
+) -> Response {
+    let text = format!("{status} {}", body.trim());
+    let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&text));
+    let unknown = |text: &str| Response::Error(KnownError::UNKNOWN.with_text(text));
+    let read = |json: &Json| functions::found_in(spec, operation.key, json);
+    let is_read = functions::is_read(operation.action);
+    let at = |pointer: &String| {
+        context::select(&serde_json::from_str(body).ok()?, &filled(pointer, &variables(operation)))
+    };
+    let siblings = api.siblings.as_ref().and_then(at);
+    let has_several = || {
+        siblings.clone().or_else(|| at(api.value.as_ref()?)).is_some_and(|all| all.get(1).is_some())
+    };
+    // 300 is "Multiple Choices", and 409 is "Conflict".
+    let is_success = (200..300).contains(&status)
+        || is_read && spec.keeps_siblings() && (status == 300 || status == 409 && has_several());
+    match (operation.action, spec.classified(&text)) {
+        (Action::Cas { .. }, _) if is_among(&api.differs) => Response::Error(&DIFFERS),
+        (_, Some(error)) => Response::Error(error),
+        _ if is_read && is_among(&api.missing) => read(&Json::Null),
+        (Action::DELETE, _) if is_among(&api.missing) => deleted_nothing(spec),
+        _ if !is_success => unknown(&text),
+        _ if is_read => {
+            let found = match &api.value {
+                Some(pointer)
+                    if siblings.as_ref().and_then(Json::as_array).is_none_or(Vec::is_empty) =>
+                {
+                    at(pointer).or(siblings)
+                }
+                _ => siblings.or_else(|| {
+                    Some(serde_json::from_str(body).unwrap_or_else(|_| body.trim().into()))
+                }),
+            };
+            let no_value = || match serde_json::from_str::<Json>(body) {
+                Ok(_) => format!("{text} (no value at the pointer in `value`)"),
+                Err(_) => format!("{text} (not JSON)"),
+            };
+            match found.as_ref().map(read) {
+                // This may be an error, a lost key or a corrupt document. Only the workload can say which.
+                None if matches!(status, 200 | 300) => Response::malformed(&no_value()),
+                None => unknown(&no_value()),
+                // A status such as 202 does not claim that its body is the value.
+                Some(found) if status != 200 && found.found().and_then(corrupt_text).is_some() => {
+                    Response::malformed(&text)
+                }
+                Some(found) => found,
+            }
+        }
+        _ if api.ok.is_empty() || is_among(&api.ok) => Response::Written,
+        _ => unknown(&text),
+    }
+}
+
+/// The response to a delete that has found no key. Some stores record it all the same, and others do not. That only makes no
+/// difference if all operations have one order.
+fn deleted_nothing(spec: &ClusterSpec) -> Response {
+    let is_leaderless = spec.server.as_ref().is_some_and(|server| server.is_leaderless);
+    if spec.declared() == Condition::Linearizable && !is_leaderless {
+        Response::Written
+    } else {
+        Response::Error(&functions::NOT_FOUND)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_checker::EventKind;
+    use quorate_harness::client::{classify, stored_value};
+    use quorate_harness::protocol::Value;
+    use quorate_knowledge::cluster::own_server::ServerInterface;
+    use quorate_knowledge::workloads::File;
+
+    use super::*;
+
+    fn outcome(
+        fields: &str,
+        action: Action,
+        status: u16,
+        body: &str,
+    ) -> (EventKind, Option<Value>) {
+        let response = response(fields, action, status, body);
+        let classified = classify(&Operation { key: 7, action }, &response);
+        (classified.kind, classified.read)
+    }
+
+    fn response(fields: &str, action: Action, status: u16, body: &str) -> Response {
+        let text = format!(
+            "[server]\nstart = \"x\"\nport = 1\nfail = [\"not leader\"]\ninfo = [\"lost\"]\n[server.http]\n\
+             read = \"GET /$KEY\"\nwrite = \"PUT /$KEY $VALUE\"\n{fields}"
+        );
+        let workload = File::parse("w.toml".as_ref(), &text).unwrap().to_spec().unwrap();
+        let spec = workload.real().unwrap().spec();
+        let ServerInterface::Http(api) = &spec.server.as_ref().unwrap().interface else { panic!() };
+        meaning(api, spec, Operation { key: 7, action }, status, body)
+    }
+
+    #[test]
+    fn a_write_has_only_failed_if_the_workload_says_so() {
+        for status in (100..600).filter(|status| !(10..99).contains(&(status % 100))) {
+            let of = |fields, body| outcome(fields, Action::Write(1), status, body).0;
+            let usual = if (200..300).contains(&status) { EventKind::Ok } else { EventKind::Info };
+            assert_eq!(of("", "done"), usual, "{status}");
+            assert_eq!(of("ok = [\"done\"]", "done"), usual, "{status}");
+            assert_eq!(of("ok = [\"done\"]", "other"), EventKind::Info, "{status}");
+            assert_eq!(of("", "n1 is not leader"), EventKind::Fail, "{status}");
+            assert_eq!(of("", "not leader, lost it"), EventKind::Info, "{status}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_document_is_never_an_ordinary_failure() {
+        let document = r#"{"value":12}"#;
+        for place in 0..document.len() {
+            let body = [&document[..place], "x", &document[place + 1..]].concat();
+            match response("value = \"/value\"", Action::Read, 200, &body) {
+                Response::Error(error) => assert_eq!(error.name, KnownError::MALFORMED),
+                other => panic!("{body}: {other:?}"),
+            }
+        }
+    }
+
+    #[test]
+    fn a_read_only_finds_a_key_missing_if_the_response_says_so() {
+        let pointer = "value = \"/data/$KEY\"";
+        for (fields, status, body, expected) in [
+            ("", 200, "12\n", Some(Some(12))),
+            ("", 200, "\"12\"", Some(Some(12))),
+            ("", 200, "", Some(None)),
+            ("", 404, "no such key", Some(None)),
+            ("", 404, "not leader", None),
+            ("", 500, "", None),
+            ("", 200, "<html>", Some(Some(stored_value("<html>")))),
+            ("missing = [\"{}\"]", 404, "", None),
+            ("missing = [\"{}\"]", 200, "{}", Some(None)),
+            (pointer, 200, r#"{"data":{"7":"12"}}"#, Some(Some(12))),
+            (pointer, 200, r#"{"data":{"7":null}}"#, Some(None)),
+            (pointer, 200, r#"{"data":{"8":12}}"#, None),
+            (pointer, 200, r#"{"error":"busy"}"#, None),
+            (pointer, 200, "", None),
+        ] {
+            let (kind, read) = outcome(fields, Action::Read, status, body);
+            assert_eq!(
+                (kind == EventKind::Ok).then_some(read),
+                expected,
+                "{fields} {status} {body}"
+            );
+        }
+    }
+}

@@ -1,0 +1,13 @@
+//! A node of a quorum store restarts without its data, and copies nothing.
+
+use super::FaultKind;
+use crate::nemesis::{Change, Comeback, StoreEvent};
+
+impl FaultKind {
+    pub const EMPTY_RESTART: Self = Self {
+        name: "empty-restart",
+        events: ["lose-disk", "start-empty"],
+        draw: |draw| Change::Event(StoreEvent::LoseDisk(draw.node(), Comeback::Empty)),
+        ..Self::BASE_OF_EVENTS
+    };
+}

@@ -1,0 +1,18 @@
+//! A planned change of the leader. No guarantee depends on it.
+
+use super::FaultKind;
+use crate::nemesis::{Change, Directions, Maintenance, Targets};
+
+impl FaultKind {
+    /// A node takes over from the leader.
+    pub const TRANSFER_LEADERSHIP: Self = Self {
+        name: "transfer-leadership",
+        events: ["transfer-leadership", "end-transfer"],
+        maintenance: Some(Maintenance::Lead),
+        targets: &[Targets::One],
+        directions: &Directions::FOLLOWER,
+        changes_state: false,
+        draw: |draw| Change::Maintain(draw.nodes(), Maintenance::Lead),
+        ..Self::BASE_OF_MAINTENANCE
+    };
+}

@@ -1,0 +1,15 @@
+//! A rolling upgrade.
+
+use super::{FaultKind, Rolling};
+use crate::nemesis::Change;
+
+impl FaultKind {
+    /// The nodes restart with another version.
+    pub const UPGRADE: Self = Self {
+        name: "upgrade",
+        events: ["upgrade", "start-upgraded"],
+        rolling: Some(Rolling::Once),
+        draw: |draw| Change::Upgrade(draw.nodes()),
+        ..Self::ROLLING_RESTART
+    };
+}

@@ -1,0 +1,30 @@
+//! Faults as data, and the schedules that decide when faults happen and which nodes they affect. Worlds apply the
+//! changes that faults consist of.
+
+mod change;
+mod directions;
+mod draw;
+mod earlier;
+mod event;
+mod faults;
+mod of_runbooks;
+mod record;
+mod schedule;
+mod uses;
+mod words;
+
+pub use change::{Change, Damage, DamageKind, Link, Maintenance, MessageAction, Staleness};
+pub use directions::{
+    After, Cause, Cue, CueOutcome, Directions, Moment, NodeRole, Trigger, WaitFor, remove_fault,
+    sequences,
+};
+pub use draw::Targets;
+pub use earlier::FaultAction;
+pub use event::{Comeback, StoreEvent};
+pub use faults::{FaultKind, FaultSetting, NodeKind, Part, SettingUnit};
+pub use record::{Occurrence, Recording, recorded};
+pub use schedule::{CuedStep, Fault, FaultSchedule, Nemesis};
+pub use words::{targets_in_short, targets_in_words};
+
+/// The number of kinds whose active faults a `Progress` counts. It is part of that public type.
+pub const COUNTED_KINDS: usize = 8;

@@ -1,0 +1,20 @@
+//! The description of a user's cluster, and how clients reach its nodes.
+
+mod description;
+pub mod endpoint;
+pub mod http;
+mod knowledge;
+pub mod own_server;
+mod published;
+mod replication;
+pub mod site;
+pub mod snapshot;
+pub mod spec;
+pub mod steering;
+pub mod view;
+
+pub use description::{Dataset, Deployment};
+pub(crate) use knowledge::{Blocks, Risk, RiskKind, Source, is_loopback};
+pub use knowledge::{Impairment, Knowledge, Otherwise, Platform, Unknown};
+pub use published::{HostPorts, PublishedPorts};
+pub use replication::Replication;

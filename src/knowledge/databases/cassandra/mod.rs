@@ -1,0 +1,26 @@
+//! Cassandra and Scylla.
+
+pub(crate) mod cql;
+pub(crate) mod files;
+pub mod logins;
+pub mod settings;
+mod status;
+pub mod strategy;
+pub mod upkeep;
+pub(crate) mod yaml;
+
+use super::Database;
+use super::live::release::{Registry, ServerFile, product};
+
+pub const DATABASE: Database = Database {
+    settings: &[&settings::CASSANDRA, &settings::SCYLLA],
+    files: Some(&files::FORMAT),
+    tool_outputs: None,
+    data_files: &["*/CommitLog-*.log", "*-Data.db"],
+    releases: &[product(
+        "cassandra",
+        &["cassandra"],
+        ServerFile::Archives("cassandra-all-"),
+        Registry::Maven("org.apache.cassandra:cassandra-all", &[]),
+    )],
+};

@@ -1,0 +1,122 @@
+//! What a guarantee takes for granted. Every command shows the same assumptions.
+
+use std::fmt;
+
+use quorate_harness::promise::{Condition, Hazards};
+use serde::Serialize;
+
+use super::DatabaseSettings;
+use crate::topology::Topology;
+
+/// Something that an answer about a system depends on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Assumption {
+    /// A name that programs can rely on, such as `clocks`.
+    pub name: &'static str,
+    /// What is assumed, as a clause.
+    pub text: &'static str,
+    /// What is guaranteed without it; `None` if only failures and durability depend on it.
+    pub otherwise: Option<Condition>,
+}
+
+impl Assumption {
+    /// The name of the assumption that clocks agree.
+    pub const CLOCKS: &'static str = "clocks";
+    /// That of the assumption that a tool promotes one of the standbys which are left.
+    pub(crate) const FAILOVER: &'static str = "failover";
+    /// That no power failure hits writes before they are synced.
+    pub const POWER: &'static str = "power";
+
+    /// That no node takes part in a quorum without what it has acknowledged.
+    pub(crate) const DISKS: &'static str = "disks";
+
+    pub const fn new(name: &'static str, text: &'static str) -> Self {
+        Self { name, text, otherwise: None }
+    }
+
+    /// The same, with the guarantee that remains without it.
+    pub(crate) const fn or_else(self, condition: Condition) -> Self {
+        Self { otherwise: Some(condition), ..self }
+    }
+
+    /// Whether it adds anything to an answer with this guarantee.
+    pub(crate) fn matters_for(&self, guarantee: Condition) -> bool {
+        self.otherwise.is_none_or(|otherwise| !otherwise.implies(guarantee))
+    }
+
+    /// The assumptions that any cluster may need. `guarantee` has its condition under any hazards.
+    pub(crate) fn general(
+        hazards: Hazards,
+        guarantee: impl Fn(Hazards) -> Option<Condition>,
+    ) -> Vec<Self> {
+        let general = [
+            (Self::new(Self::CLOCKS, "clocks agree"), Hazards { clock_skew: true, ..hazards }),
+            (
+                Self::new(Self::POWER, "no power failure occurs before a write is on disk"),
+                Hazards { lost_unsynced: true, ..hazards },
+            ),
+            (
+                Self::new(
+                    Self::DISKS,
+                    "a node that loses its disk is replaced, not restarted empty",
+                ),
+                Hazards { wiped: true, ..hazards },
+            ),
+        ];
+        general
+            .into_iter()
+            .filter_map(|(one, hazards)| Some(one.or_else(guarantee(hazards)?)))
+            .collect()
+    }
+}
+
+impl fmt::Display for Assumption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.text)?;
+        match self.otherwise {
+            None => Ok(()),
+            Some(Condition::NoGuarantee | Condition::WrittenValues) => {
+                f.write_str("; otherwise nothing is guaranteed")
+            }
+            Some(condition) => write!(f, "; otherwise only {} is guaranteed", condition.name()),
+        }
+    }
+}
+
+impl DatabaseSettings<'_> {
+    /// What its guarantee under these hazards, and its rule on these nodes, take for granted. `guarantee` has the
+    /// condition under any hazards.
+    pub(crate) fn assumptions_of(
+        &self,
+        topology: &Topology,
+        hazards: Hazards,
+        guarantee: impl Fn(Hazards) -> Option<Condition>,
+    ) -> Vec<Assumption> {
+        let Some(own) = guarantee(hazards) else { return Vec::new() };
+        let mut all = Assumption::general(hazards, guarantee);
+        let of_system = (self.system.behaviour.assumes)(self, topology);
+        all.retain(|general| {
+            general.name != Assumption::DISKS
+                || of_system.iter().all(|own| own.name != general.name)
+        });
+        all.extend(of_system);
+        all.retain(|one| one.matters_for(own));
+        // Clock skew leaves eventual consistency as it is, but not durability.
+        let loses = |has_skew| self.config().is_ok_and(|config| config.loses_to_clocks(has_skew));
+        if own == Condition::Eventual
+            && all.iter().all(|one| one.name != Assumption::CLOCKS)
+            && loses(true)
+            && !loses(hazards.clock_skew)
+        {
+            all.insert(
+                0,
+                Assumption::new(
+                    "write-order",
+                    "clocks agree; otherwise acknowledged writes can be lost",
+                ),
+            );
+        }
+        all
+    }
+}

@@ -1,0 +1,6 @@
+//! GlusterFS.
+
+mod settings;
+use super::Database;
+
+pub const DATABASE: Database = Database { settings: &[&settings::GLUSTERFS], ..Database::BASE };

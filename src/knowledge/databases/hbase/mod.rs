@@ -1,0 +1,6 @@
+//! HBase.
+
+mod settings;
+use super::Database;
+
+pub const DATABASE: Database = Database { settings: &[&settings::HBASE], ..Database::BASE };

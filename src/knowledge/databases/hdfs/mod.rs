@@ -1,0 +1,6 @@
+//! HDFS.
+
+mod settings;
+use super::Database;
+
+pub const DATABASE: Database = Database { settings: &[&settings::HDFS], ..Database::BASE };

@@ -1,0 +1,15 @@
+//! MySQL and MariaDB without Galera.
+
+use super::Database;
+use super::live::release::{Registry, ServerFile, product};
+
+pub const DATABASE: Database = Database {
+    data_files: &["*/ibdata1", "*/ib_logfile0", "*/#innodb_redo"],
+    releases: &[product(
+        "mysql",
+        &[],
+        ServerFile::Program("mysqld", "--version"),
+        Registry::Conda(&["mysql-server", "mysql-client"]),
+    )],
+    ..Database::BASE
+};

@@ -1,0 +1,18 @@
+//! NATS JetStream.
+
+mod settings;
+
+use super::Database;
+use super::live::release::{Registry, ServerFile, product};
+
+pub const DATABASE: Database = Database {
+    settings: &[&settings::NATS],
+    data_files: &["*/jetstream/*/streams", "*/jetstream/*/_js_"],
+    releases: &[product(
+        "nats",
+        &["nats"],
+        ServerFile::Program("nats-server", "--version"),
+        Registry::Go("github.com/nats-io/nats-server/v2"),
+    )],
+    ..Database::BASE
+};

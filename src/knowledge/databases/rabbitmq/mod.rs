@@ -1,0 +1,6 @@
+//! RabbitMQ.
+
+mod settings;
+use super::Database;
+
+pub const DATABASE: Database = Database { settings: &[&settings::RABBITMQ], ..Database::BASE };

@@ -1,0 +1,269 @@
+//! Whether a change of settings or of the number of replicas is safe, and the steps that make it so.
+
+mod ends;
+mod members;
+mod plan;
+mod runbook;
+mod state;
+
+use quorate_harness::support::wording::plural;
+use serde::Serialize;
+
+use super::step::{Action, Step, Steps};
+use super::{Answer, Question, Severity, Weakness};
+use crate::cluster::{Dataset, Deployment, Replication};
+use crate::databases::settings::{DatabaseSettings, System};
+use crate::topology::{Node, Placement, Role, some_of};
+use ends::Ends;
+use members::Reconfiguration;
+use state::Transition;
+
+/// A change of a dataset.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Change {
+    /// What holds before it.
+    pub before: Answer,
+    /// What holds after it.
+    pub after: Answer,
+    /// What can go wrong if it is made all at once, or in any order.
+    pub hazard: Option<Hazard>,
+    /// The worst way in which a node, a zone or a broken assumption can stop operations or lose data afterwards, but not
+    /// before.
+    pub weakness: Option<Weakness>,
+    /// Steps after each of which nothing can; `None` if none were found.
+    pub steps: Option<Vec<String>>,
+    /// These steps in full. If there are none, it may have steps of which one leads to the hazard.
+    #[doc(hidden)]
+    pub plan: Vec<Step>,
+    /// What to know before following the plan.
+    #[doc(hidden)]
+    pub notes: Vec<String>,
+    /// The plan as a workload, if a runbook can have its steps.
+    #[doc(hidden)]
+    pub runbook: Option<String>,
+    /// Whether the hazard is the present state of the cluster.
+    #[doc(hidden)]
+    pub is_blocked: bool,
+}
+
+/// What can go wrong during a change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Hazard {
+    /// What happens, as a clause.
+    pub what: String,
+    /// A command that simulates such quorums and shows it.
+    pub command: Option<String>,
+    #[serde(skip)]
+    pub(super) kind: HazardKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HazardKind {
+    /// A read or an election can miss an acknowledged write, since two quorums do not intersect.
+    MissedWrite,
+    /// Operations can fail, data can be lost, or the database refuses the change.
+    Disruption,
+}
+
+impl Hazard {
+    fn new(what: String) -> Self {
+        Self { what, command: None, kind: HazardKind::Disruption }
+    }
+}
+
+/// The result of a search for steps.
+struct Plan {
+    hazard: Option<Hazard>,
+    steps: Vec<Step>,
+    /// The steps in short; `None` unless all are safe.
+    summary: Option<Vec<String>>,
+    runbook: Option<String>,
+}
+
+impl Deployment {
+    /// Examines a change of its dataset: `rf` or settings, with their new values.
+    ///
+    /// # Errors
+    /// If the settings are invalid before or after, nothing changes, or datasets have different settings.
+    pub fn change(
+        &self,
+        changes: &[(String, String)],
+        question: &Question,
+    ) -> Result<Change, String> {
+        let system = System::find(&self.system, None)?;
+        let mut change = self.planned(system, changes, question)?;
+        let is_any = |actions: &[Action]| change.plan.iter().any(|it| actions.contains(&it.action));
+        let [from, to] = [&change.before, &change.after].map(|it| &it.guarantee.config.replicas);
+        let is_resized = from != to;
+        let stopped = Weakness::all_of(&change.before)
+            .into_iter()
+            .find(|it| it.severity == Severity::Stopped);
+        // Other settings may be just what a stopped cluster needs.
+        if let Some(stopped) =
+            stopped.filter(|_| is_resized || !change.after.tolerance.now().is_whole())
+        {
+            (change.hazard, change.steps) = (Some(Hazard::new(stopped.text)), None);
+            return Ok(Change {
+                plan: Vec::new(),
+                notes: Vec::new(),
+                runbook: None,
+                is_blocked: true,
+                ..change
+            });
+        }
+        let (healthy, mut behind) = self.healed();
+        // Data is copied to or from all replicas, except that a plan can remove dead members.
+        if !is_any(&[Action::Resize, Action::Repair]) {
+            behind.retain(|node| is_resized && !self.topology.nodes[*node].is_down);
+        }
+        if !behind.is_empty() {
+            let (names, before) = (self.names(&behind), change.before);
+            let verb = plural(names.len() as u64, "is", "are");
+            let what = format!("{} {verb} down or not in sync", some_of(&names));
+            let first = Steps::new(self, system).recover(&names);
+            change = healthy.planned(system, changes, question)?;
+            change.steps.iter_mut().for_each(|steps| steps.insert(0, first.text.clone()));
+            change.plan.insert(0, first);
+            return Ok(Change {
+                before,
+                hazard: Some(Hazard::new(what)),
+                is_blocked: true,
+                ..change
+            });
+        }
+        Ok(change)
+    }
+
+    /// The change, whether or not the cluster is fit for it.
+    fn planned(
+        &self,
+        system: &'static System,
+        changes: &[(String, String)],
+        question: &Question,
+    ) -> Result<Change, String> {
+        let old = &self.only_dataset()?;
+        let new = &changed(system, old, changes)?;
+        let (mut from, to) = (self.config(old)?, self.config(new)?);
+        let is_resized = new.replicas != old.replicas;
+        let has_members = is_resized
+            && system.is_sized_in_nodes()
+            && matches!(from.choice()?.placement(&self.topology), Ok(Placement::Listed(_)));
+        let is_sharded = matches!(&old.placement, Some(Placement::Listed(sets)) if sets.len() > 1);
+        if is_resized && is_sharded && system.is_sized_in_nodes() {
+            let problem = "there is no plan for the replicas of several shards";
+            return Err(format!("--change rf: {problem}; expected a setting"));
+        }
+        let (mut start, end) = self.resized(system, [&from.replicas, &to.replicas], has_members)?;
+        if let Some(problem) = (system.behaviour.refuses_change)(&from.choice()?, &to.choice()?) {
+            return Err(format!("--change: {problem}"));
+        }
+        let to = end.config(new)?;
+        let before = self.answer(old, &from.choice()?, question)?;
+        let after = end.answer(new, &to.choice()?, question)?;
+        if before.guarantee.title == after.guarantee.title && !is_resized {
+            return Err(format!(
+                "--change: the settings are already those of {}",
+                before.guarantee.title
+            ));
+        }
+        if let ([], [(region, _), ..]) = (from.replicas.centres(), to.replicas.centres()) {
+            from.replicas = format!("{region}={}", from.replicas.total()).parse()?;
+        }
+        let (from, to) = (from.choice()?, to.choice()?);
+        start.note_manager(&from);
+        start.note_manager(&to);
+        let ends = &Ends { before: &before, after: &after };
+        let steps = Steps { change: Some([&from, &to]), ..Steps::new(&start, system) };
+        let worse = |choice: &DatabaseSettings<'_>| {
+            let dataset = if choice.replicas == from.replicas { old } else { new };
+            end.answer(dataset, choice, question).map_or_else(Some, |answer| ends.worse(&answer))
+        };
+        let transition = Transition::new(&from, &to, steps, &worse);
+        let plan = if has_members {
+            let settings = system.settings.iter().zip(from.values.iter().zip(&to.values));
+            let settings = settings.filter(|(_, (old, new))| old != new);
+            let target = (&end.topology, settings.map(|(it, (_, new))| (it, *new)).collect());
+            Reconfiguration::new(steps, old, target, question, ends).plan(transition.hazard())
+        } else {
+            let added: Vec<usize> = (self.topology.nodes.len()..end.topology.nodes.len()).collect();
+            transition.plan(&from, &end.names(&added))
+        };
+        let Plan { hazard, steps: plan, summary, runbook } = plan;
+        let (weakness, mut notes) = (ends.weakness(), steps.notes(&plan));
+        if (system.behaviour.rules)(&from).is_some() && to.n() < from.n() {
+            notes.push("Afterwards, run `nodetool cleanup` on each node. Otherwise, former owners can bring deleted data back.".to_owned());
+        }
+        Ok(Change {
+            before,
+            after,
+            hazard,
+            weakness,
+            steps: summary,
+            plan,
+            notes,
+            runbook,
+            is_blocked: false,
+        })
+    }
+
+    /// The cluster before and after its number of replicas changes. It gets enough nodes, or exactly so many if they are
+    /// its `members`.
+    fn resized(
+        &self,
+        system: &System,
+        [from, to]: [&Replication; 2],
+        has_members: bool,
+    ) -> Result<(Self, Self), String> {
+        let mut start = self.clone();
+        let is_special =
+            |node: &Node| node.is_member() && !node.is(Role::Voter) && !node.is(Role::Primary);
+        match (from.centres(), to.centres()) {
+            _ if from == to => return Ok((start, self.clone())),
+            _ if self.topology.nodes.iter().any(is_special) => {
+                return Err(
+                    "--change rf: the roles of the new nodes are unknown; expected only voters"
+                        .to_owned(),
+                );
+            }
+            ([(region, _), ..], []) => {
+                return Err(format!(
+                    "--change rf={to}: expected a number for each region, such as {region}={to}"
+                ));
+            }
+            ([], [(region, _), ..]) => (start.topology.nodes.iter_mut())
+                .filter(|node| node.region.is_empty())
+                .for_each(|node| node.region.clone_from(region)),
+            _ => {}
+        }
+        let wanted = match to.centres() {
+            [] => vec![(String::new(), to.total())],
+            centres => centres.to_vec(),
+        };
+        let mut end = start.clone();
+        if has_members {
+            end.resize(system, &wanted);
+        } else {
+            end.grow(&wanted);
+        }
+        Ok((start, end))
+    }
+}
+
+/// A dataset after a change.
+fn changed(
+    system: &System,
+    old: &Dataset,
+    changes: &[(String, String)],
+) -> Result<Dataset, String> {
+    let (sizes, settings): (Vec<_>, Vec<_>) =
+        changes.iter().cloned().partition(|(name, _)| name.eq_ignore_ascii_case("rf"));
+    let replicas: Option<Replication> = sizes.last().map(|(_, text)| text.parse()).transpose()?;
+    let mut new = Dataset { placement: None, ..old.clone() };
+    new.apply(system, replicas.as_ref(), &settings)?;
+    let is_resized = new.replicas != old.replicas;
+    new.placement = (old.placement.clone())
+        .filter(|placement| !is_resized || !matches!(placement, Placement::Listed(_)));
+    Ok(new)
+}

@@ -1,0 +1,284 @@
+//! What holds for one dataset.
+
+use quorate_harness::promise::{
+    Condition, Hazards, Promise, data_centre_guarantees, keeps_acknowledged,
+};
+use quorate_harness::protocol::Configuration;
+use quorate_harness::runbook::Outage;
+
+use super::durability::cause_of_loss;
+use super::events::Events;
+use super::{Breach, Cause, Question, StepAnswer, impairment};
+use crate::cluster::{Dataset, Deployment, Impairment};
+use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, System};
+use crate::topology::{Layout, Node, Placement, Replicas, Tolerance};
+use crate::workloads::Remedies;
+
+/// What the settings of a dataset guarantee.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Guarantee {
+    /// The settings.
+    pub config: DatabaseConfig,
+    /// The settings as users of the system write them.
+    pub title: String,
+    /// The guarantee for all clients.
+    pub promise: Promise,
+    /// The regions whose clients get more.
+    pub within: Vec<Within>,
+    /// Whether acknowledged writes survive a failover; `None` if there is no leader.
+    pub keeps_acknowledged: Option<bool>,
+    /// What all that takes for granted.
+    pub assumptions: Vec<Assumption>,
+    /// Caveats about the settings.
+    pub remarks: Vec<&'static str>,
+    /// Sentences about settings that do not do what they seem to.
+    pub warnings: Vec<String>,
+    /// How to replace and restore nodes safely, and when to repair them.
+    #[doc(hidden)]
+    pub upkeep: Vec<String>,
+    /// What holds at each step of a runbook.
+    #[doc(hidden)]
+    pub steps: Vec<StepAnswer>,
+    /// Why `promise` is less than the settings guarantee by themselves.
+    pub(crate) breach: Option<Breach>,
+    pub(crate) outage: Option<Outage>,
+    /// Why an acknowledged write can be lost, although no more fails than the question says.
+    pub(crate) loss: Option<Cause>,
+}
+
+impl Guarantee {
+    /// Whether clocks order the writes, so that little of the guarantee for all clients remains if they differ.
+    pub fn needs_clocks(&self) -> bool {
+        let is_fatal = |one: &Assumption| {
+            one.name == Assumption::CLOCKS && one.otherwise <= Some(Condition::Eventual)
+        };
+        self.promise.condition > Condition::Eventual && self.assumptions.iter().any(is_fatal)
+    }
+}
+
+/// The guarantee for the clients in a region.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Within {
+    /// The region.
+    pub region: String,
+    /// What holds for their reads of the writes made in `writers`.
+    pub condition: Condition,
+    /// The regions whose writes they always find.
+    pub writers: Vec<String>,
+}
+
+/// What a dataset guarantees and tolerates.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Answer {
+    /// What its settings guarantee.
+    pub guarantee: Guarantee,
+    /// Which failures it tolerates.
+    pub tolerance: Tolerance,
+}
+
+/// The regions whose clients get more than `across`.
+fn within(config: &Configuration, hazards: Hazards, across: Condition) -> Vec<Within> {
+    let all = data_centre_guarantees(config, hazards).into_iter();
+    let all = all.filter(|one| one.condition != across && one.condition.implies(across));
+    let within = all.map(|one| {
+        let found = config.data_centres.iter().zip(one.finds).filter(|(_, finds)| *finds);
+        Within {
+            region: config.data_centres[one.data_centre].name.clone(),
+            condition: one.condition,
+            writers: found.map(|(zone, _)| zone.name.clone()).collect(),
+        }
+    });
+    within.collect()
+}
+
+impl Deployment {
+    /// The settings of a dataset, with the defaults that follow from its nodes.
+    ///
+    /// # Errors
+    /// If they contradict each other.
+    pub fn config(&self, dataset: &Dataset) -> Result<DatabaseConfig, String> {
+        let system = System::find(&self.system, dataset.replicas.as_ref())?;
+        let (mut replicas, mut settings) = (dataset.replicas.clone(), dataset.settings.clone());
+        (system.behaviour.complete)(&mut replicas, &mut settings, &self.topology)
+            .map_err(|problem| format!("{}: {problem}", system.name))?;
+        Ok(DatabaseConfig {
+            system: self.system.clone(),
+            replicas: replicas.unwrap_or_default(),
+            settings,
+        })
+    }
+
+    pub(crate) fn placement<'d>(
+        &self,
+        dataset: &'d Dataset,
+        choice: &DatabaseSettings<'_>,
+    ) -> Result<std::borrow::Cow<'d, Placement>, String> {
+        if let Some(listed @ Placement::Listed(_)) = &dataset.placement {
+            return Ok(std::borrow::Cow::Borrowed(listed));
+        }
+        let usual = choice
+            .placement(&self.topology)
+            .map_err(|problem| format!("{}: {problem}", self.system))?;
+        Ok(std::borrow::Cow::Owned(dataset.placement.clone().unwrap_or(usual)))
+    }
+
+    /// The region of all clients, by the question or by their files.
+    pub(crate) fn clients_in<'a>(&'a self, question: &'a Question) -> Option<&'a str> {
+        question.clients_in.as_deref().or(self.knowledge.clients_in.as_deref())
+    }
+
+    /// What settings guarantee on these nodes.
+    pub(crate) fn guarantee(
+        &self,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Result<Guarantee, String> {
+        let behaviour = &choice.system.behaviour;
+        let modelled =
+            (behaviour.weakened)(choice, &self.topology).unwrap_or_else(|| choice.clone());
+        let (model, config) = (modelled.model()?, modelled.config()?);
+        let under = |hazards: Hazards| {
+            let mut promise = modelled.promise_of(&config, model.differences, hazards);
+            let mut within = within(&config, hazards, promise.condition);
+            if let Some(region) = self.clients_in(question) {
+                if let Some(own) = within
+                    .iter()
+                    .find(|one| one.region == region && one.writers.contains(&one.region))
+                {
+                    (promise.condition, promise.because) =
+                        (own.condition, "all clients are in one data centre".into());
+                    promise.reason = "Their reads intersect their writes.".into();
+                    if question.has_runbook() {
+                        promise.remedy.clear();
+                    }
+                }
+                within.clear();
+            }
+            (promise, within)
+        };
+        let strongest = |hazards| {
+            let (promise, within) = under(hazards);
+            within.iter().map(|one| one.condition).chain([promise.condition]).max()
+        };
+        let (mut promise, mut within) = under(question.hazards);
+        self.reword_for_roles(&mut promise, &config);
+        let mut assumptions = choice.assumptions_of(&self.topology, question.hazards, strongest);
+        let across = modelled.promise_of(&config, model.differences, question.hazards).condition;
+        let replicas = question.replicas_under_events(&modelled)?;
+        let events = (replicas.as_ref())
+            .map(|(run, config)| run.events(config, across, model.differences.buffers_writes));
+        let outage = replicas.as_ref().and_then(|(run, config)| run.runbook()?.outage(config));
+        let mut breach = events.and_then(Events::breach);
+        if let Some(breach) = &breach {
+            let search = || events.map(Events::remedy).unwrap_or_default();
+            promise = breach.remainder(promise, (behaviour.rules)(choice).is_some(), search);
+            within.clear();
+            assumptions.retain(|assumption| assumption.matters_for(promise.condition));
+        } else if question.has_runbook() {
+            let calm = Hazards { clock_skew: false, wiped: false, ..question.hazards };
+            let is_weaker = strongest(question.hazards) < strongest(calm)
+                || config.loses_to_clocks(question.hazards.clock_skew)
+                    != config.loses_to_clocks(false);
+            breach = is_weaker.then(|| Breach::Hazard(promise.clone()));
+        }
+        Ok(Guarantee {
+            breach,
+            outage,
+            steps: events.map(Events::steps).unwrap_or_default(),
+            loss: cause_of_loss(&config, Some(&modelled), question.hazards, &promise),
+            config: choice.database_config(),
+            title: choice.to_string(),
+            promise,
+            within,
+            keeps_acknowledged: keeps_acknowledged(&config).filter(|_| config.n > 1),
+            assumptions,
+            remarks: model.remarks,
+            upkeep: (behaviour.upkeep)(choice),
+            warnings: (behaviour.warns)(choice, &self.topology),
+        })
+    }
+
+    /// The reasons of the model count nodes that all have one vote.
+    fn reword_for_roles(&self, promise: &mut Promise, config: &Configuration) {
+        let is_plain = |node: &Node| {
+            !node.is_member()
+                || (node.votes() && node.has_data() && node.weight == 1 && node.group.is_empty())
+        };
+        match (promise.condition, keeps_acknowledged(config)) {
+            _ if self.topology.nodes.iter().all(is_plain) => {}
+            (Condition::Linearizable, _) => {
+                promise.because = "any two quorums of its voters intersect".into();
+            }
+            (Condition::Eventual, Some(false)) => {
+                promise.because = "a member that lacks acknowledged writes may be elected".into();
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn tolerance(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Result<Tolerance, String> {
+        let (clients_in, failure) = (self.clients_in(question), question.failure.as_deref());
+        self.with_layout(dataset, choice, |layout| {
+            let mut tolerance = layout.tolerance(clients_in, failure);
+            tolerance.is_impaired |= !dataset.impairments.is_empty();
+            if let Some(clients) = tolerance.clients.iter().find(|one| !one.now.is_whole()) {
+                let of_rule = layout
+                    .find_worst(&clients.region, |replicas| impairment::of_rule(choice, replicas));
+                tolerance.cause = of_rule.or(dataset.impairments.first().map(Impairment::cause));
+            }
+            tolerance
+        })
+    }
+
+    /// Applies a function to a dataset on these nodes, whose rule includes what impairs it.
+    pub(crate) fn with_layout<T>(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        then: impl FnOnce(Layout<'_>) -> T,
+    ) -> Result<T, String> {
+        let rule = |replicas: &Replicas<'_>| {
+            let impaired = |rules, one: &Impairment| one.apply(rules, replicas);
+            dataset.impairments.iter().fold(choice.rules(replicas), impaired)
+        };
+        Ok(choice.on(&self.topology, &*self.placement(dataset, choice)?, |layout| {
+            then(Layout { rule: &rule, ..layout })
+        }))
+    }
+
+    /// What holds if a dataset has these settings.
+    ///
+    /// # Errors
+    /// If the system rejects them, or has too few nodes for them.
+    pub fn answer(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Result<Answer, String> {
+        Ok(Answer {
+            guarantee: self.guarantee(choice, question)?,
+            tolerance: self.tolerance(dataset, choice, question)?,
+        })
+    }
+
+    /// The changes of settings that would strengthen the guarantee of a dataset.
+    pub(crate) fn remedies(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        hazards: Hazards,
+    ) -> Result<Remedies, String> {
+        let placement = choice
+            .on(&self.topology, &*self.placement(dataset, choice)?, |layout| layout.narrowed());
+        Ok(choice.remedies_where(hazards, &|choice| choice.survived_on(&self.topology, &placement)))
+    }
+}

@@ -1,0 +1,71 @@
+//! The topics and the `acks` that only scripts and source files show.
+
+use super::{DEFAULTS, NO_TOPIC};
+use crate::cluster::{Deployment, Replication};
+use crate::databases::kafka::properties::{MINIMUM, SETTINGS};
+use crate::manifests::code::{letters, may_set};
+use crate::manifests::tree::Tree;
+use crate::topology::Origin;
+
+/// The value of `acks` in a line, unless it waits for all replicas.
+pub(super) fn acks(line: &str) -> Option<&'static str> {
+    const NAMES: [(&str, &[&str]); 2] = [
+        ("0", &["acks0", "acksconfig0", "sarama.noresponse", "requirenone", "acks.none", "noack"]),
+        ("1", &["acks1", "acksconfig1", "waitforlocal", "requireone", "acks.leader", "leaderack"]),
+    ];
+    // Without its sign, -1 would look like 1.
+    let line = letters(&line.replace("-1", "all"));
+    NAMES.into_iter().find(|(_, names)| names.iter().any(|name| line.contains(name))).map(|it| it.0)
+}
+
+pub(super) fn creates_topic(line: &str) -> bool {
+    let calls = [
+        "NewTopic(",
+        "TopicBuilder.name(",
+        "createTopics(",
+        "CreateTopics(",
+        "CreateTopic(",
+        "CreateTopicsAsync(",
+        "create_topics(",
+    ];
+    calls.iter().any(|call| line.contains(call))
+        || line.split_whitespace().any(|word| word == "--create")
+}
+
+pub(super) fn add(deployment: &mut Deployment, line: &Tree) {
+    let unknown = if let Some(acks) = acks(line.text()) {
+        // With one replica, there is no model of not waiting.
+        may_set(line, &format!("acks={acks}"), vec![("write", "1")])
+    } else {
+        let assumed = format!("the topics that {} creates are safe", line.origin());
+        let remedy =
+            "review their replication factor and min.insync.replicas, and accept this finding";
+        line.doubt(assumed, remedy).keyed(format!("code {} topics", line.path))
+    };
+    deployment.knowledge.unknowns.push(unknown);
+    if creates_topic(line.text()) {
+        assume_safe_topic(deployment);
+    }
+}
+
+/// If no topic is declared, the one that stands in for the real ones must not be the cause of a failure.
+pub(super) fn assume_safe_topic(deployment: &mut Deployment) {
+    if !deployment.notes.iter().any(|note| note == NO_TOPIC) {
+        return;
+    }
+    deployment.notes.retain(|note| note != NO_TOPIC);
+    deployment.knowledge.unknowns.iter_mut().filter(|it| it.assumed == DEFAULTS).for_each(|it| {
+        "topics have up to three replicas, of which two must be in sync"
+            .clone_into(&mut it.assumed);
+    });
+    let brokers = deployment.topology.such(crate::topology::Node::has_data).len();
+    let (topic, count) =
+        (&mut deployment.datasets[0], if brokers == 0 { 3 } else { brokers.min(3) });
+    if topic.replicas.as_ref().is_some_and(|it| usize::from(it.total()) < count) {
+        topic.replicas = Replication::new(count).ok();
+    }
+    let minimum = SETTINGS[MINIMUM].of_topic;
+    if count > 1 && topic.settings.iter().all(|(name, _)| name != minimum) {
+        topic.set(minimum, 2, Origin::VendorDefault);
+    }
+}

@@ -1,0 +1,176 @@
+//! The fields that the tables `server` and `system` share for a client of the user: its program, the guarantee that it
+//! should see, and what its errors mean.
+
+use quorate_harness::program::Interface;
+use quorate_harness::protocol::promise::Condition;
+use quorate_harness::protocol::{Object, named};
+use quorate_harness::support::toml_text::TomlText as _;
+
+use super::RunSpec;
+use super::file::{Field, File, Place};
+use super::program::word;
+use super::resolve::{Resolved, many_of};
+use crate::cluster::own_server::{ErrorRule, ResponsePattern, ServerInterface};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::Existing;
+use crate::databases::own::{TCP, functions};
+
+/// Their names in the table `system`.
+pub(super) const FIELDS: [&str; 3] = ["client", "promise", "operations"];
+
+/// The built-in clients have so many of the further operations.
+const OF_PROTOCOLS: usize = 2;
+
+pub(super) fn promise(text: &str) -> Result<Condition, String> {
+    named(text, Interface::Http.guarantees(), word)
+}
+
+/// Adds the fields of a table to a spec. Options are in the table `system`, and take precedence.
+pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved<()> {
+    let field = |name: &str| -> Resolved<Option<(String, Field<String>)>> {
+        let names = ["system", table].map(|table| format!("{table}.{name}"));
+        let Some((name, _)) = file.first(names.iter().map(String::as_str)) else { return Ok(None) };
+        Ok(file.get(name)?.map(|field| (name.to_owned(), field)))
+    };
+    if let Some((name, Field { value, place })) = field("client")? {
+        if value.trim().is_empty() {
+            return Err(file.source.error(
+                &place,
+                &name,
+                "empty command; expected one such as \"python3 client.py\"",
+            ));
+        }
+        spec.clients.program = Some(value);
+    }
+    if let Some(Field { value, .. }) = file.get::<String>("system.promise")? {
+        spec.promised =
+            Some(promise(&value).map_err(|problem| file.error("system.promise", problem))?);
+    }
+    let name = format!("{table}.operations");
+    // They were announced for the program in the file.
+    let is_replaced = matches!(file.place("system.client"), Some(Place::Option(_)));
+    if let Some(field) = file.get(&name)?.filter(|_| !is_replaced) {
+        let all: Vec<&str> = functions::further()
+            .take(if spec.clients.program.is_some() { usize::MAX } else { OF_PROTOCOLS })
+            .collect();
+        spec.clients.operations.extend(many_of(&file.source, &field, &name, &all, |name| name)?);
+    }
+    // If both match an error, its outcome is in doubt.
+    for (name, is_definite) in [("server.info", false), ("server.fail", true)] {
+        let Some(Field { value, place }) = file.get(name)? else { continue };
+        for pattern in
+            patterns(value).map_err(|problem| file.source.error(&place, name, problem))?
+        {
+            spec.clients.error_rules.push(ErrorRule { pattern, is_definite });
+        }
+    }
+    Ok(())
+}
+
+/// Like [`read`] for the table `system`, where only `tcp://` has a guarantee that the user declares.
+pub(super) fn read_for_system(
+    file: &File,
+    existing: Option<&Existing>,
+    spec: &mut ClusterSpec,
+) -> Resolved<()> {
+    read(file, "system", spec)?;
+    let tcp = existing.filter(|it| it.real.system.facts().name == TCP.facts().name);
+    let (field, problem) = match tcp {
+        Some(_) if spec.clients.program.is_none() => (
+            "system.url",
+            "Quorate does not know the protocol of tcp://; expected --client, or `client` in [system]",
+        ),
+        Some(tcp) if tcp.nodes.iter().any(|node| node.port.is_none()) => {
+            ("system.url", "tcp:// has no usual port; expected HOST:PORT for each node")
+        }
+        Some(_) => {
+            spec.promised.get_or_insert(Interface::Http.guarantees()[0]);
+            return Ok(());
+        }
+        None if file.has("system.operations") => (
+            "system.operations",
+            "only applies to tcp://; expected Quorate's own client for the further operations of a known system",
+        ),
+        None => (
+            "system.promise",
+            "only applies to tcp://; the guarantee of a known system follows from --read and --write",
+        ),
+    };
+    file.place(field).map_or(Ok(()), |place| Err(file.source.error(place, field, problem)))
+}
+
+/// Statuses or codes, and parts of texts.
+pub(super) fn patterns(given: Vec<toml::Value>) -> Result<Vec<ResponsePattern>, String> {
+    let pattern = |value| match value {
+        toml::Value::Integer(code @ 0..=0xffff_ffff) => Ok(ResponsePattern::Code(code as u32)),
+        toml::Value::String(text) if !text.trim().is_empty() => Ok(ResponsePattern::Text(text)),
+        other => Err(format!(
+            "found {other}; expected a status such as 503, or a text such as \"not leader\""
+        )),
+    };
+    given.into_iter().map(pattern).collect()
+}
+
+/// Rejects what a client program is not asked to do.
+pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
+    let change =
+        functions::change_of(workload.clients.registers.object).filter(|_| workload.is_described());
+    if let Some(change) = change.filter(|change| !workload.offers(change)) {
+        let problem = format!(
+            "these clients cannot {change}; expected a template `{change}`, or operations = [\"{change}\"] beside `client`"
+        );
+        return Err(file.error("clients.object", problem));
+    }
+    if workload.client_program().is_none() {
+        return Ok(());
+    }
+    let object = (!workload.has_offered_object()).then_some("clients.object");
+    let is_foreign = |name: &str| {
+        name.starts_with("sql.")
+            || ["system.value_size", "system.batch_size"].contains(&name)
+            || Some(name) == object
+    };
+    let of_default = object.and_then(|_| file.first(["system.client"]));
+    file.given().find(|(name, _)| is_foreign(name)).or(of_default).map_or(
+        Ok(()),
+        |(name, place)| {
+            Err(file.source.error(
+                place,
+                name,
+                "a client program only reads, writes and compares registers",
+            ))
+        },
+    )
+}
+
+/// Writes the fields, except for those of errors, which only a server has.
+pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
+    out.optional_field("client", spec.clients.program.as_ref());
+    let server = spec.server.as_deref();
+    let is_fixed = server.is_none_or(|it| it.promise.is_none() && it.quorums.is_none());
+    out.optional_field("promise", spec.promised.filter(|_| is_fixed).map(word));
+    if !spec.clients.operations.is_empty()
+        && !server.is_some_and(|it| matches!(it.interface, ServerInterface::Http(_)))
+    {
+        out.field("operations", spec.clients.operations.iter().copied().collect::<Vec<_>>());
+    }
+}
+
+impl RunSpec {
+    /// Whether its nodes are servers that Quorate only knows from the user's description.
+    pub fn is_described(&self) -> bool {
+        self.real().is_some_and(|real| real.spec.promised.is_some())
+    }
+
+    /// Whether the templates or the client of the user have this further operation.
+    pub fn offers(&self, operation: &str) -> bool {
+        self.real().is_some_and(|real| real.spec.clients.operations.contains(operation))
+    }
+
+    /// Whether they have all that its object needs.
+    pub(super) fn has_offered_object(&self) -> bool {
+        let object = self.clients.registers.object;
+        matches!(object, Object::Register | Object::FencedMutex)
+            || functions::change_of(object).is_some_and(|change| self.offers(change))
+    }
+}

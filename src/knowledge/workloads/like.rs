@@ -1,0 +1,249 @@
+//! The simulated cluster that models a database with its settings, and what that cluster guarantees.
+
+use quorate_harness::nemesis::{FaultKind, Targets};
+use quorate_harness::promise::{Condition, Hazards, Promise, Survived};
+use quorate_harness::protocol::Configuration;
+use quorate_harness::runbook::Runbook;
+
+use super::{File, Remedies, RunSpec};
+use crate::cluster::Replication;
+use crate::databases::config_in_modes;
+use crate::databases::live::RealCluster;
+use crate::databases::settings::{
+    Assumption, DatabaseConfig, DatabaseSettings, Differences, QuorumStore, System, Value,
+};
+
+/// The properties of a system's configuration that the cluster of a workload models.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ModeledSystem {
+    /// The settings as users of the system write them.
+    pub settings: String,
+    /// The changes that would strengthen its guarantee.
+    pub remedies: Remedies,
+    /// How many failures it survives; `None` if it has too many quorums to compute this.
+    pub survived: Option<Survived>,
+    /// How it differs from the cluster that models it.
+    pub differences: Differences,
+}
+
+/// The settings of the database that a simulated cluster models.
+#[derive(Debug, Clone)]
+pub struct SimulatedDatabase {
+    system: &'static System,
+    /// At the start of the run.
+    replicas: Replication,
+    values: Vec<Value>,
+}
+
+impl SimulatedDatabase {
+    pub fn choice(&self) -> DatabaseSettings<'_> {
+        DatabaseSettings {
+            system: self.system,
+            replicas: &self.replicas,
+            values: self.values.clone(),
+        }
+    }
+}
+
+/// Settings are the same if users write them alike.
+impl PartialEq for SimulatedDatabase {
+    fn eq(&self, other: &Self) -> bool {
+        self.choice().to_string() == other.choice().to_string()
+    }
+}
+
+impl DatabaseSettings<'_> {
+    /// The cluster as the simulator configures it.
+    ///
+    /// # Errors
+    /// If the configuration is impossible.
+    pub fn config(&self) -> Result<Configuration, String> {
+        if let Some(config) = self.system.behaviour.protocol {
+            return self.model().map(|_| config.clone());
+        }
+        let workload =
+            File::of_model(self.system.name.to_owned(), &self.model()?).to_simulated_spec();
+        workload.map(|workload| workload.config).map_err(|error| error.to_string())
+    }
+
+    /// What it guarantees under these hazards; `None` if it is impossible.
+    pub fn promise(&self, hazards: Hazards) -> Option<Promise> {
+        Some(self.promise_of(&self.config().ok()?, self.model().ok()?.differences, hazards))
+    }
+
+    /// What its guarantee under these hazards, and its rule, take for granted if each replica has a node.
+    pub fn assumptions(&self, hazards: Hazards) -> Vec<Assumption> {
+        self.assumptions_of(&self.topology(), hazards, |hazards| {
+            Some(self.promise(hazards)?.condition)
+        })
+    }
+}
+
+impl RunSpec {
+    /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
+    pub(super) fn set_like(
+        &mut self,
+        terms: &DatabaseConfig,
+        skips_remedies: bool,
+    ) -> Result<(), String> {
+        let given = terms.choice()?;
+        // In these cases, the fields of the model do not say everything.
+        if self.has_fault(&FaultKind::REPLICATION_FACTOR)
+            || given.system.behaviour.protocol.is_some()
+        {
+            self.config = self.model_of(&given)?;
+        }
+        self.config = self.with_rules_of(&given, self.config.clone());
+        let replicas = match self.runbook().and_then(Runbook::first_factor) {
+            Some(factor) => Replication::new(factor.into()).map_err(|error| error.to_string())?,
+            None => terms.replicas.clone(),
+        };
+        let database = SimulatedDatabase { system: given.system, replicas, values: given.values };
+        let choice = database.choice();
+        if self.runbook().is_none() {
+            self.name = choice.to_string();
+        }
+        self.like = Some(ModeledSystem {
+            differences: choice.model()?.differences,
+            settings: choice.settings(),
+            remedies: if skips_remedies {
+                Remedies { changes: Vec::new(), limit: None }
+            } else {
+                choice.remedies(self.hazards())
+            },
+            survived: choice.survived(),
+        });
+        self.database = Some(database);
+        Ok(())
+    }
+
+    /// The simulated cluster for these settings. If the replication factor changes, it has a node for each replica that
+    /// there may be, and its levels keep their names.
+    pub(crate) fn model_of(&self, choice: &DatabaseSettings<'_>) -> Result<Configuration, String> {
+        let config = choice.config()?;
+        if !self.has_fault(&FaultKind::REPLICATION_FACTOR) {
+            return Ok(self.with_rules_of(choice, config));
+        }
+        if !config.has_plain_quorums() {
+            return Err("a change of the replication factor needs plain levels in one data centre, and timestamps".to_owned());
+        }
+        let largest = self.runbook().map_or(choice.n(), Runbook::largest_factor);
+        let nodes = self.runbook().map_or(choice.n(), |runbook| runbook.ring.replication_factor);
+        let replicas = &Replication::new(largest.into()).map_err(|error| error.to_string())?;
+        let config = DatabaseSettings { replicas, ..choice.clone() }.config()?;
+        Ok(self.with_rules_of(choice, config.on_nodes(nodes, choice.scales())))
+    }
+
+    /// Adds the rules of a database that only a runbook can show.
+    fn with_rules_of(
+        &self,
+        choice: &DatabaseSettings<'_>,
+        mut config: Configuration,
+    ) -> Configuration {
+        if let Some(rules) = self.runbook().and((choice.system.behaviour.rules)(choice)) {
+            config.follow(rules);
+        }
+        config
+    }
+
+    /// Which store its N, R and W stand for; `None` for a product, or a protocol without plain quorums.
+    pub fn store_in_words(&self) -> Option<String> {
+        match &self.database {
+            Some(database) => database.choice().store_in_words(),
+            None if self.is_real() || self.like.is_some() || self.config.read_repair => None,
+            None => QuorumStore::of_protocol(&self.config).map(QuorumStore::in_words),
+        }
+    }
+
+    /// Whether it simulates a database that keeps acknowledged writes in the memory of its process.
+    pub(crate) fn buffers_writes(&self) -> bool {
+        self.like.as_ref().is_some_and(|like| like.differences.buffers_writes)
+    }
+
+    /// The simulated cluster that models this workload's real system, under the same kinds of faults.
+    ///
+    /// # Errors
+    /// If there is no such model, with the reason as a clause.
+    pub fn model(&self) -> Result<Self, String> {
+        let Some(real @ RealCluster { system, modes, .. }) = self.real() else {
+            return Err("the protocol of an external program is unknown".to_owned());
+        };
+        let name = system.facts().name;
+        let terms = config_in_modes(real, self.config.n).ok_or_else(|| {
+            format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
+        })?;
+        let mut file = File::default();
+        let model = file.like(&terms).and_then(|_| file.to_simulated_spec());
+        let mut model = model.map_err(|error| error.to_string())?;
+        if self.runbook().is_some() {
+            return Err("its runbook already says each step".to_owned());
+        }
+        model.lifecycle.deletes = self.delete_weight();
+        let buffers = model.buffers_writes();
+        model.nemesis.clone_from(&self.nemesis);
+        for fault in &mut model.nemesis {
+            // The search finds the leader by its steps.
+            for targets in fault.targets.iter_mut().filter(|it| **it == Targets::Leader) {
+                *targets = Targets::One;
+            }
+            fault.value |= u64::from(buffers && fault.kind == &FaultKind::CRASH);
+        }
+        Ok(model)
+    }
+}
+
+impl RealCluster {
+    /// The strongest guarantee that the system documents or its settings allow, and the assumption on which the one
+    /// differs from the other; `None` if they are the same.
+    pub fn conditional_guarantee(&self) -> Option<(Condition, Assumption)> {
+        let (config, own) =
+            (self.database_config()?, self.system.db.promise(self.modes, &self.spec).condition);
+        let choice = config.choice().ok()?;
+        let explained = choice.promise(Hazards::default())?.condition;
+        if let Some(assumption) = self.relied_on().filter(|_| own > explained) {
+            return Some((own, assumption.or_else(explained)));
+        }
+        let mut assumptions = choice.assumptions(Hazards::default()).into_iter();
+        Some((explained, assumptions.find(|one| one.otherwise == Some(own))?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::databases::MODELLED_SYSTEMS;
+    use crate::databases::settings::DatabaseSetting;
+
+    #[test]
+    fn every_system_means_something_that_runs() {
+        for system in MODELLED_SYSTEMS {
+            for n in ["1", "2", "3", "5"] {
+                let (name, replicas) = (system.name.to_owned(), n.parse().unwrap());
+                let config = DatabaseConfig { system: name, replicas, settings: Vec::new() };
+                config
+                    .choice()
+                    .unwrap()
+                    .config()
+                    .unwrap_or_else(|error| panic!("{config:?}: {error}"));
+            }
+        }
+    }
+
+    #[test]
+    fn the_text_of_a_translation_is_the_same_cluster() {
+        for system in MODELLED_SYSTEMS {
+            for replicas in ["3", "east=2,the west=3"] {
+                let (name, replicas) = (system.name.to_owned(), replicas.parse().unwrap());
+                let config = DatabaseConfig { system: name, replicas, settings: Vec::new() };
+                let levels = |setting: &DatabaseSetting| matches!(setting.option, "read" | "write");
+                for choice in config.choice().unwrap().variations(levels) {
+                    let Ok(translation) = choice.translate() else { continue };
+                    let text = format!("[cluster]\n{}", translation.cluster);
+                    let workload = File::parse("".as_ref(), &text).unwrap().to_simulated_spec();
+                    let config = workload.ok().map(|workload| workload.config);
+                    assert_eq!(config, choice.config().ok(), "{choice}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! Selects the modes of a real system, by their own names or by the vendor's settings.
+
+use quorate_harness::compat::release::before_0_2;
+use quorate_harness::protocol::NODE_COUNT_MAX;
+use quorate_harness::support::text::warn_once;
+
+use super::file::{Field, File, Place};
+use super::{WorkloadError, cluster_fields, resolve};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::{Existing, Mode, System};
+use crate::databases::{Access, ModeNames, settings_of};
+
+/// What selects the mode of reads or of writes.
+pub(super) struct Selection<'a> {
+    pub(super) file: &'a File,
+    pub(super) system: &'static System,
+    pub(super) existing: Option<&'a Existing>,
+    pub(super) spec: &'a ClusterSpec,
+    pub(super) access: Access,
+}
+
+impl Selection<'_> {
+    /// The mode that the workload selects. Otherwise it is the mode in the URL, the one that the cluster is configured
+    /// with, or the default.
+    pub(super) fn mode(&self) -> Result<&'static str, WorkloadError> {
+        let field = format!("system.{}", self.access.option());
+        // Some modes are numbers, such as Kafka's `1`.
+        let given = self.file.get::<toml::Value>(&field)?;
+        let given = given
+            .map(|Field { value, place }| Field { value: cluster_fields::text(&value), place });
+        let mut settings = cluster_fields::of_modes(self.file, self.system, self.access)?;
+        let mode = match given.clone().or_else(|| self.of_cluster()) {
+            None => self.access.modes(self.system.facts())[0].name,
+            Some(Field { value, place }) => self.named(&value)?.ok_or_else(|| {
+                let problem = format!("found \"{value}\"; expected {}", self.expected());
+                self.file.source.error(&place, &field, problem)
+            })?,
+        };
+        if settings.is_empty() {
+            return Ok(mode);
+        }
+        // Settings may refine a mode that was given, as `--with unclean` does `--write all`, but not contradict it.
+        settings.extend(given.map(|given| (self.access.option().to_owned(), given.value)));
+        self.with_settings(&settings, mode)?.ok_or_else(|| {
+            let found: Vec<String> =
+                settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
+            let problem = format!(
+                "no mode has {}; expected --{} with {}",
+                found.join(" and "),
+                self.access.option(),
+                self.expected()
+            );
+            let place = self.file.place("system.settings").unwrap_or(&Place::Default);
+            self.file.source.error(place, "system.settings", problem)
+        })
+    }
+
+    /// The mode in the URL, or else the one that the cluster is configured with.
+    fn of_cluster(&self) -> Option<Field<String>> {
+        let in_url = self.existing.map(Existing::settings).unwrap_or_default();
+        let in_url = in_url.into_iter().find(|(name, _)| *name == self.access.option());
+        // Release 7e51d23 has the same default modes for every cluster.
+        let reported =
+            self.spec.view().filter(|_| !before_0_2()).and_then(|view| match self.access {
+                Access::Read => view.read,
+                Access::Write => view.write,
+            });
+        let value = in_url.map(|(_, value)| value).or(reported.map(str::to_owned))?;
+        Some(Field { value, place: self.file.place("system.url").cloned().unwrap_or_default() })
+    }
+
+    /// The mode with this name, which may be the vendor's.
+    fn named(&self, name: &str) -> Result<Option<&'static str>, WorkloadError> {
+        let modes = self.access.modes(self.system.facts());
+        match modes.iter().find(|mode| mode.name.eq_ignore_ascii_case(name)) {
+            Some(mode) => Ok(Some(mode.name)),
+            None => {
+                let setting = (self.access.option().to_owned(), name.to_owned());
+                let mode = self.with_settings(&vec![setting], modes[0].name)?;
+                if let Some(mode) = modes.iter().find(|one| Some(one.name) == mode) {
+                    // A mode may stand for several values of a setting, as PostgreSQL's `any` does.
+                    let (option, Mode { name: own, about }) = (self.access.option(), mode);
+                    let rows =
+                        settings_of(self.system).map_or(&[][..], |vendor| vendor.behaviour.modes);
+                    if rows.iter().filter(|row| (row.option, row.mode) == (option, *own)).count()
+                        > 1
+                    {
+                        warn_once(&format!("--{option} {name} runs as the mode {own}: {about}"));
+                    }
+                }
+                Ok(mode)
+            }
+        }
+    }
+
+    fn with_settings(
+        &self,
+        settings: &Vec<(String, String)>,
+        default: &str,
+    ) -> Result<Option<&'static str>, WorkloadError> {
+        let Some(names) = ModeNames::of(self.system, self.access) else { return Ok(None) };
+        // Whether `WAIT 2` is a majority depends on the number of nodes. Before a cluster is discovered, it may have
+        // any number; the workload is resolved again afterwards.
+        let mut sizes = if self.existing.is_some() && self.file.discovered.is_none() {
+            1..=NODE_COUNT_MAX as u16
+        } else {
+            let needed = cluster_fields::node_count(self.spec);
+            let (config, _) = resolve::cluster(self.file, self.existing, needed)?;
+            config.n..=config.n
+        };
+        Ok(sizes.find_map(|n| names.mode_with(settings, default, n)))
+    }
+
+    fn expected(&self) -> String {
+        let facts = self.system.facts();
+        let names: Vec<&str> = self.access.modes(facts).iter().map(|mode| mode.name).collect();
+        format!("one of {} for {}", names.join(", "), facts.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::databases::given;
+    use crate::databases::live::Modes;
+    use crate::workloads::Overrides;
+
+    fn modes(system: &str, n: i64, settings: &[(String, String)]) -> Result<Modes, String> {
+        let mut file = File::default();
+        let option = |option: &str| {
+            settings.iter().find(|(name, _)| name == option).map(|(_, value)| value.clone())
+        };
+        let (system, read, write) = (Some(system.to_owned()), option("read"), option("write"));
+        file.apply_overrides(Overrides { system, n: Some(n), read, write, ..Overrides::default() });
+        let others =
+            settings.iter().filter(|(name, _)| !["read", "write"].contains(&name.as_str()));
+        let others: toml::Table =
+            others.map(|(name, value)| (name.clone(), value.clone().into())).collect();
+        file.set_of_system("settings", "--set", Some(others));
+        let workload = file.to_spec().map_err(|error| error.to_string())?;
+        Ok(workload.real().unwrap().modes)
+    }
+
+    #[test]
+    fn every_mode_is_a_setting_for_explain_and_that_setting_selects_the_mode() {
+        const N: u16 = 5;
+        for system in System::startable() {
+            let (Some(vendor), name) = (settings_of(system), system.facts().name) else { continue };
+            for access in Access::BOTH {
+                for mode in access.modes(system.facts()) {
+                    let resolved = vendor.resolve(access.option(), mode.name, N, &Vec::new());
+                    let resolved = resolved.unwrap_or_else(|problem| panic!("{name}: {problem}"));
+                    let setting = |(index, value): &(usize, crate::databases::settings::Value)| {
+                        (vendor.settings[*index].option.to_owned(), value.to_string())
+                    };
+                    let settings: Vec<_> = resolved.iter().map(setting).collect();
+                    let own = modes(name, N.into(), &given(&[(access.option(), mode.name)]));
+                    // To `explain`, a classic queue on several nodes is mirrored. `--system` has a mode for each.
+                    if settings.is_empty() || own.is_err() || mode.name == "mirrored" {
+                        continue;
+                    }
+                    let selected = modes(name, N.into(), &settings).map(|modes| access.of(modes));
+                    assert_eq!(selected, Ok(mode.name), "{name} with {settings:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn the_vendors_settings_select_a_mode_or_are_refused() {
+        for (system, n, settings, expected) in [
+            ("postgresql", 3, &[("read", "standby")][..], Ok(("any", "on"))),
+            ("postgresql", 3, &[("synchronous_commit", "local")], Ok(("primary", "local"))),
+            ("galera", 3, &[("wsrep_sync_wait", "ON")], Ok(("sync", "commit"))),
+            ("ceph", 3, &[("min_size", "1")], Ok(("primary", "min-size-1"))),
+            ("kafka", 3, &[("write", "-1")], Ok(("leader", "all"))),
+            ("nats", 3, &[("write", "ack"), ("sync_interval", "always")], Ok(("direct", "synced"))),
+            ("nats", 3, &[("write", "put"), ("sync_interval", "always")], Err("no mode has")),
+            ("kafka", 3, &[("read", "leader"), ("follower-fetching", "on")], Err("no mode has")),
+            ("redis", 5, &[("write", "2")], Ok(("primary", "wait-majority"))),
+            ("redis", 3, &[("write", "2")], Err("expected one of async, wait-one, wait-majority")),
+            ("nats", 3, &[("write", "synced"), ("sync_interval", "2m")], Err("no mode has")),
+            ("kafka", 3, &[("write", "all"), ("acks", "1")], Err("no mode has")),
+            ("galera", 3, &[("dirty-reads", "on")], Err("cannot be set")),
+        ] {
+            match (modes(system, n, &given(settings)), expected) {
+                (Ok(modes), Ok(expected)) => assert_eq!((modes.read, modes.write), expected),
+                (Err(error), Err(expected)) => assert!(error.contains(expected), "{error}"),
+                (found, _) => panic!("{system} with {settings:?}: {found:?}"),
+            }
+        }
+    }
+}

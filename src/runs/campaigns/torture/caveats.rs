@@ -1,0 +1,84 @@
+//! The caveats of many runs, in a few lines.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::text::without_numbers;
+use quorate_harness::support::wording::counted;
+use quorate_knowledge::workloads::Caveats;
+
+use super::{AssessedRow, Row};
+
+/// The most lines of one kind.
+const LINES_MAX: usize = 8;
+
+/// The caveats of the runs of one workload. The order in which the runs are added does not matter.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CaveatsOfRuns {
+    runs: u64,
+    /// For each list of caveats, its lines without their numbers.
+    lists: [BTreeMap<String, Alike>; 4],
+}
+
+/// Lines that differ only in their numbers.
+#[derive(Debug, Clone)]
+struct Alike {
+    runs: u64,
+    /// The first run that had such lines.
+    trial: u64,
+    seed: Seed,
+    examples: Vec<String>,
+}
+
+impl CaveatsOfRuns {
+    /// Simulated runs have no caveats of their own, and are not counted.
+    pub(crate) fn add(&mut self, run: &AssessedRow) {
+        let Some(mut caveats) = run.circumstances.as_ref().and_then(|known| known.caveats.clone())
+        else {
+            return;
+        };
+        let Row { trial, seed, .. } = run.row;
+        self.runs += 1;
+        for (known, lines) in self.lists.iter_mut().zip(caveats.lists_mut()) {
+            let mut own = BTreeMap::<String, Vec<String>>::new();
+            for line in lines.drain(..) {
+                own.entry(without_numbers(&line)).or_default().push(line);
+            }
+            for (key, examples) in own {
+                let new = Alike { runs: 0, trial, seed, examples };
+                let alike = known.entry(key).or_insert_with(|| new.clone());
+                if trial < alike.trial {
+                    *alike = Alike { runs: alike.runs, ..new };
+                }
+                alike.runs += 1;
+            }
+        }
+    }
+
+    /// Adds them to the caveats of their workload.
+    pub(crate) fn add_to(&self, caveats: &mut Caveats) {
+        for (known, lines) in self.lists.iter().zip(caveats.lists_mut()) {
+            let mut all: Vec<(&String, &Alike)> = known
+                .values()
+                .flat_map(|alike| alike.examples.iter().map(move |line| (line, alike)))
+                .collect();
+            all.retain(|(line, _)| !lines.contains(line));
+            all.stable_sort_by_key(|(_, alike)| Reverse(alike.runs));
+            if self.runs == 1 {
+                lines.extend(all.into_iter().map(|(line, _)| line.clone()));
+                continue;
+            }
+            for (line, Alike { runs, seed, .. }) in all.iter().take(LINES_MAX) {
+                // The numbers in a line are those of this one run.
+                let has_numbers = **line != without_numbers(line);
+                let example = if has_numbers && *runs > 1 { "; in seed" } else { ", such as seed" };
+                lines.push(format!("in {runs} of {} runs{example} {seed}: {line}", self.runs));
+            }
+            if let rest @ 1.. = all.len().saturating_sub(LINES_MAX) {
+                lines.push(format!("and {}", counted(rest as u64, "rarer kind")));
+            }
+        }
+    }
+}

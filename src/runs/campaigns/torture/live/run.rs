@@ -1,0 +1,288 @@
+//! One real run of a campaign or a regression test, as a row.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::rc::Rc;
+
+use anyhow::{Context, Result};
+use quorate_checker::{Assessment, Budget, Cancel, Verdict};
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::text::warn_once;
+use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_harness::world::{LiveError, World, WorldKind};
+use quorate_knowledge::workloads::{POWER_FAILURE, RunSpec, Target, earlier};
+use quorate_nodes::live::{ClusterSlot, MERGED_LOG, RunPaths};
+use rustc_hash::FxHashSet;
+
+use super::affected::Affected;
+use super::coverage::Coverage;
+use super::episodes::{self, Turn};
+use super::near::{Measured, Notes};
+use super::{Finished, LiveCampaign, NEAR_MISSES, NODE_FAILURE, causes, folder};
+use crate::campaigns::torture::impact::{self, Impact};
+use crate::campaigns::torture::trial::{evidence, note_expected, overlaps};
+use crate::campaigns::torture::{AssessedRow, Row};
+use crate::judge::{Judgement, Summary};
+use crate::life::{Checked, Life, Observer, Options, Outcome};
+use crate::run::{Progress, Run};
+use crate::store::{RunDir, RunInfo};
+
+/// The final reads of a run take longer than this.
+const SKEW_KEPT_MAX: Nanos = 2 * SECOND;
+
+/// What a campaign learns from a run besides its result.
+struct Feedback<'w> {
+    workload: &'w RunSpec,
+    dir: &'w RunDir,
+    cancel: Cancel,
+    notes: Rc<RefCell<Notes>>,
+    /// Whether the cluster goes on to the next run.
+    is_shared: bool,
+    /// The servers with their data, until it is known whether the run has failed.
+    world: Option<Box<dyn World>>,
+    covered: FxHashSet<u64>,
+    ops: u64,
+    impact: Impact,
+    turns: Vec<Turn>,
+}
+
+impl Observer for Feedback<'_> {
+    fn started(&mut self, world: Box<dyn World>) -> Box<dyn World> {
+        Box::new(Measured::new(world, self.workload.config.n, Rc::clone(&self.notes)))
+    }
+
+    fn ended(&mut self, mut world: Box<dyn World>) {
+        if let Some(servers) = world.servers() {
+            if !self.is_shared {
+                servers.halt();
+            }
+            self.world = Some(world);
+        }
+    }
+
+    fn goes_on(&mut self, _: Progress) -> bool {
+        !self.cancel.is_requested()
+    }
+
+    fn begin_check(&mut self, run: &Run) -> Budget {
+        (self.covered, self.ops) = (overlaps(run), run.op_count() as u64);
+        self.impact = impact::before_check(self.workload, run);
+        self.turns = episodes::turns(
+            self.workload,
+            run,
+            &self.notes.borrow().faults,
+            folder::lines(&self.dir.file(MERGED_LOG)),
+        );
+        Budget::GENEROUS
+    }
+}
+
+impl LiveCampaign {
+    /// Runs a workload in the directory `path`; `None` if it was cancelled.
+    pub(in crate::campaigns) fn run(
+        &self,
+        workload: &RunSpec,
+        seed: Seed,
+        path: &Path,
+    ) -> Result<Option<Finished>> {
+        self.run_on(None, workload, seed, path)
+    }
+
+    /// The same. A runbook ends all its faults, so it takes the cluster in `slot`, and leaves it there for the next run.
+    pub(super) fn run_keeping(
+        &self,
+        slot: &ClusterSlot,
+        workload: &RunSpec,
+        seed: Seed,
+        path: &Path,
+    ) -> Result<Option<Finished>> {
+        let can_share = workload
+            .real()
+            .and_then(|real| real.system.upkeep?.node_settings(real.spec()))
+            .is_some();
+        let Some(runbook) = workload.runbook().filter(|_| can_share) else {
+            slot.clear();
+            return self.run(workload, seed, path);
+        };
+        let run = self.run_on(Some(slot), workload, seed, path);
+        let is_sound = matches!(&run, Ok(Some(Finished { row, is_complete: true, .. })) if row.judgement.as_deref() != Some(Judgement::Broken.name()));
+        // A node never takes back a timestamp, so a clock that was far ahead would reach into the next run.
+        // And it only rebuilds a keyspace once.
+        if !is_sound || runbook.largest_skew() > SKEW_KEPT_MAX || runbook.has_rebuild() {
+            slot.clear();
+        }
+        run
+    }
+
+    fn run_on(
+        &self,
+        slot: Option<&ClusterSlot>,
+        workload: &RunSpec,
+        seed: Seed,
+        path: &Path,
+    ) -> Result<Option<Finished>> {
+        let in_dir = || format!("the run in {} failed", path.display());
+        let (dir, cancel) = (RunDir::create_at(path)?, self.cancel);
+        let world = if matches!(workload.target, Target::Installed(_)) {
+            WorldKind::Netns
+        } else {
+            WorldKind::Processes
+        };
+        let life = Life {
+            workload,
+            dir: &dir,
+            info: RunInfo::begin(world, seed),
+            paths: RunPaths { cancel, ..RunPaths::new(self.program.clone(), path.to_owned()) },
+            // A run usually goes on after a violation, or a bug that shows early would hide all others.
+            options: Options {
+                until_violation: earlier::stops_at_violation(workload),
+                slot,
+                ..Options::default()
+            },
+        };
+        let mut feedback = Feedback {
+            workload,
+            cancel,
+            notes: Rc::default(),
+            is_shared: slot.is_some(),
+            world: None,
+            covered: FxHashSet::default(),
+            ops: 0,
+            impact: Impact::new(),
+            dir: &dir,
+            turns: Vec::new(),
+        };
+        let outcome = match life.run(&mut feedback) {
+            Err(error) if matches!(error.downcast_ref(), Some(LiveError::Interrupted)) => {
+                return Ok(None);
+            }
+            outcome => outcome.with_context(in_dir)?,
+        };
+        let (notes, mut world) = (feedback.notes.take(), feedback.world.take());
+        fs::write(dir.file(NEAR_MISSES), serde_json::to_string(&notes.misses)?)
+            .with_context(in_dir)?;
+        let positions = match &outcome {
+            Outcome::Checked(checked) => causes::positions(checked),
+            _ => BTreeMap::new(),
+        };
+        let (affected, run) = match outcome {
+            Outcome::Checked(checked) => (
+                Affected::of(workload, &checked),
+                finished((workload, seed), &dir, *checked, feedback)?,
+            ),
+            Outcome::NodeFailed { error, .. } => {
+                fs::write(dir.file("error.txt"), format!("{error}\n")).with_context(in_dir)?;
+                (
+                    Affected::default(),
+                    Some(Finished { evidence: error.to_string(), ..node_failure(seed) }),
+                )
+            }
+            Outcome::Unchecked { .. } => unreachable!("a campaign keeps its histories in memory"),
+        };
+        let Some(mut run) = run else { return Ok(None) };
+        if run.row.is_failure() {
+            let history = folder::lines(&dir.file("history.jsonl"));
+            run.row.faults_before =
+                causes::faults_before(workload, &run.row.found, &positions, history);
+        }
+        if let Some(servers) = world.as_mut().and_then(|world| world.servers()) {
+            run.logged = Coverage::of(folder::lines(&dir.file(MERGED_LOG)));
+            // The finding must be reported even if its folder is incomplete.
+            if run.row.is_failure()
+                && let Err(error) = folder::fill(
+                    &dir,
+                    (workload, seed),
+                    (&run, affected, &positions),
+                    &notes.faults,
+                    servers,
+                )
+            {
+                tracing::warn!("{} lacks some files of its finding: {error:#}", path.display());
+            }
+        }
+        Ok(Some(run))
+    }
+}
+
+/// `None` if the run was cancelled before it showed a violation.
+fn finished(
+    (workload, seed): (&RunSpec, Seed),
+    dir: &RunDir,
+    checked: Checked,
+    Feedback { cancel, covered, ops, impact, turns, .. }: Feedback<'_>,
+) -> Result<Option<Finished>> {
+    let Checked { verdict, judged, grounds, timing, was_stopped, .. } = checked;
+    let injected =
+        judged.evidence.faults.iter().map(|(kind, seen)| (kind.to_string(), seen.times)).collect();
+    let summary = Summary::of(workload, judged, &grounds);
+    let mut row = AssessedRow::of(&summary, &grounds, seed, ops).with_impact(impact);
+    let known = row.circumstances.get_or_insert_default();
+    (known.caveats, known.injected) = (Some(verdict.caveats), injected);
+    known.quorums = timing.service.store.quorums;
+    if workload.is_probe() {
+        // Its time may have ended before some faults. The power fails before any node is killed.
+        known.faults.retain(|kind| {
+            known.injected.contains_key(if kind == POWER_FAILURE {
+                FaultKind::CRASH.name
+            } else {
+                kind
+            })
+        });
+    }
+    note_expected(&mut row.row, workload, &summary);
+    let of_servers = grounds.defects.iter().map(|found| &found.explanation);
+    let explanations = of_servers.chain(grounds.findings.iter().map(|found| &found.explanation));
+    let evidence = evidence(&summary, &explanations.cloned().collect::<Vec<_>>());
+    if row.is_failure() {
+        dir.save_failure(&summary.headline.text, &evidence)?;
+    } else if row.inconclusive.is_some()
+        && !was_stopped
+        && workload.has_declared_guarantee()
+        && let Some((text, _)) = timing.service.frequent_errors().first()
+    {
+        warn_once(&format!(
+            "an inconclusive run had the unknown error `{text}`; `quorate run` says how to classify it"
+        ));
+    }
+    let is_violated =
+        row.is_failure() && (summary.verdict == Verdict::Invalid || !grounds.defects.is_empty());
+
+    let has_failed_step = timing.service.store.failed_step.is_some();
+    let is_complete = !was_stopped && !cancel.is_requested() && !has_failed_step;
+    Ok((is_violated || is_complete || has_failed_step).then_some(Finished {
+        row,
+        covered,
+        logged: Coverage::default(),
+        turns,
+        is_complete,
+        evidence,
+    }))
+}
+
+pub(super) fn node_failure(seed: Seed) -> Finished {
+    let row = Row {
+        trial: 0,
+        seed,
+        workload: 0,
+        ops: 0,
+        branches: 0,
+        judgement: None,
+        found: vec![NODE_FAILURE.to_owned()],
+        expected: Some(false),
+        inconclusive: None,
+        new: Vec::new(),
+    };
+    let mut failed = Assessment::default();
+    failed.add_keys(0, 1);
+    Finished {
+        row: AssessedRow::from(row).assessed(failed),
+        covered: FxHashSet::default(),
+        logged: Coverage::default(),
+        turns: Vec::new(),
+        evidence: String::new(),
+        is_complete: false,
+    }
+}

@@ -1,0 +1,113 @@
+//! A campaign: one run for each of thousands of seeds, on all cores.
+//!
+//! The result of a trial depends only on its workload, seed and number of operations, and that of the campaign only
+//! on which trials have finished. Only the order of the lines in the store depends on timing.
+
+mod assessed;
+mod caveats;
+mod findings;
+mod headline;
+mod impact;
+pub mod live;
+mod manifest;
+mod missing;
+mod plan;
+mod reach;
+mod rows;
+mod store;
+mod swarm;
+mod trial;
+mod unnamed;
+
+use std::sync::Mutex;
+use std::sync::mpsc::sync_channel;
+use std::thread;
+
+use anyhow::Result;
+use quorate_checker::Cancel;
+
+use trial::Trial;
+
+pub use assessed::{AssessedRow, failures, plain};
+pub(crate) use caveats::CaveatsOfRuns;
+pub use findings::{Group, Inconclusive, PLATEAU, Tally};
+pub use headline::grouped;
+pub(in crate::campaigns) use headline::with_reservations;
+pub use impact::{Distribution, Metric};
+pub(in crate::campaigns) use manifest::hex;
+pub use manifest::{CampaignManifest, Listed, Part};
+pub use missing::Stop;
+pub use plan::{Plan, Shard};
+pub(crate) use reach::Reach;
+pub use rows::StoredRows;
+pub use store::{CampaignStore, merge, merge_salvaged, read_manifest, read_rows, read_workloads};
+pub use swarm::Search;
+pub(crate) use swarm::draw;
+pub(crate) use trial::wants_violation;
+pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial};
+pub(in crate::campaigns) use trial::{
+    evidence, evidence_of, failures_with, messages_most, run as run_trial,
+};
+pub(in crate::campaigns) use unnamed::unnamed_faults;
+
+/// Maximum number of results waiting to be written, per worker.
+const WAITING_MOST: usize = 16;
+
+/// Runs the trials of a plan that are not in its store yet, and calls `watch` after each. Cancelling drops the trials
+/// in progress.
+///
+/// # Errors
+/// If a line cannot be written.
+///
+/// # Panics
+/// If a trial panics.
+pub(crate) fn torture(
+    plan: &Plan,
+    jobs: usize,
+    cancel: Cancel,
+    store: &mut CampaignStore,
+    rows: &[Row],
+    watch: &mut dyn FnMut(&Tally),
+) -> Result<Tally> {
+    continue_from(Tally::of_rows(&plan.workloads, rows), plan, jobs, cancel, store, watch)
+}
+
+/// Like [`torture`], after the trials of a tally.
+pub fn continue_from(
+    mut tally: Tally,
+    plan: &Plan,
+    jobs: usize,
+    cancel: Cancel,
+    store: &mut CampaignStore,
+    watch: &mut dyn FnMut(&Tally),
+) -> Result<Tally> {
+    let done = tally.numbers().clone();
+    let left = Mutex::new(plan.trials().filter(move |trial| !done.contains(trial)));
+    let next = || left.lock().expect("no thread panics while holding the lock").next();
+    let (sender, receiver) = sync_channel::<Trial>(jobs * WAITING_MOST);
+    thread::scope(|scope| {
+        for _ in 0..jobs {
+            let (sender, next) = (sender.clone(), &next);
+            scope.spawn(move || {
+                while let Some(trial) = next().filter(|_| !cancel.is_requested()) {
+                    let (place, seed) = plan.trial(trial);
+                    let workload = &plan.workloads[place];
+                    let search = Search::Guided;
+                    let done = trial::run(workload, place, trial, seed, plan.ops, search, cancel);
+                    if done.is_none_or(|trial| sender.send(trial).is_err()) {
+                        return;
+                    }
+                }
+            });
+        }
+        drop(sender);
+        for Trial { mut row, covered } in receiver {
+            row.row.new = tally.new_in(row.trial, &covered);
+            store.append(&row)?;
+            tally.add(&row, &plan.workloads);
+            watch(&tally);
+        }
+        tally.sort();
+        Ok(tally)
+    })
+}

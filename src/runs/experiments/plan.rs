@@ -1,0 +1,433 @@
+//! What the settings of a cluster declare, and which experiments it allows.
+
+use quorate_checker::Anomaly;
+use quorate_harness::generator::{Mix, Writers};
+use quorate_harness::nemesis::{Directions, FaultKind, FaultSchedule, Targets};
+use quorate_harness::promise::Condition;
+use quorate_harness::protocol::Protocol;
+use quorate_harness::runbook::Runbook;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
+use quorate_knowledge::databases::live::RealCluster;
+use quorate_knowledge::databases::settings::DatabaseConfig;
+use quorate_knowledge::explain::Options;
+use quorate_knowledge::workloads::{DurabilityPromise, Experiments, RunSpec, Target};
+use quorate_nodes::live::{LONG_TIMEOUT, can_skew_clocks, missing_for_own_disks};
+
+use super::observed::{Observation, Probed, Property, QuorumSize};
+use super::properties::{Experiment, SKEW};
+use super::sizes::Absence;
+
+/// The number of keys in a round of operations. With more nodes than replicas, only some keys are on the nodes that run.
+const KEYS: u32 = 8;
+const KEYS_IF_SPREAD: u32 = 32;
+/// All pauses of a probe are multiples of its timeout. With a longer one, real nodes would take days, and simulated
+/// tombstones would expire in the middle of an experiment.
+const TIMEOUT_MAX: Nanos = 3600 * SECOND;
+/// The timers of a simulated protocol are fractions of the timeout. If they were rounded to zero, time would stand still.
+const TIMEOUT_MIN: Nanos = MILLISECOND / 1000;
+/// A simulated cluster gets at most so many timeouts to recover. Its timers are as short as the timeout, so this bounds the work.
+const RECOVERY_TIMEOUTS_MAX: u64 = 100;
+
+/// A probe that is about to begin.
+#[derive(Debug, Clone)]
+pub struct Plan {
+    /// The cluster, prepared for the faults of the experiments.
+    pub workload: RunSpec,
+    /// For how long a refused operation is repeated, so that failure detectors and elections have their time.
+    pub(super) retry_time: Nanos,
+    /// The time in which a signal or a message arrives.
+    pub(super) settling: Nanos,
+    /// The time after which a lost message is rarely sent again, and a program has noticed that its clock was set.
+    pub(super) expiry: Nanos,
+    /// The ways in which it may take replicas away.
+    pub(super) absences: Vec<Absence>,
+    /// Whether it is a part of a run, which has only one cluster.
+    pub(super) is_in_run: bool,
+    sizes: [QuorumSize; 2],
+    properties: Vec<Property>,
+}
+
+impl Plan {
+    /// Plans a probe of the cluster of a workload. Its clients wait for `timeout`, if that is given. If it `keeps_faults`, it only uses the kinds that
+    /// the nemesis has.
+    pub fn new(
+        workload: &RunSpec,
+        timeout: Option<Nanos>,
+        keeps_faults: bool,
+    ) -> Result<Self, String> {
+        workload.need_registers("a probe").map_err(|error| error.to_string())?;
+        if workload.runbook().and_then(Runbook::first_factor).is_some() {
+            return Err("the runbook sets the number of replicas, but a probe has steps of its own; expected a workload without it".to_owned());
+        }
+        let allowed =
+            (keeps_faults || workload.target.is_existing()).then_some(&workload.nemesis[..]);
+        let least = if workload.is_real() { LONG_TIMEOUT } else { 0 };
+        let timeout = timeout.unwrap_or(workload.sim.timeout.max(least));
+        if timeout < TIMEOUT_MIN {
+            return Err(format!(
+                "with a timeout of {}, no operation could succeed; expected at least 1us, such as 12s",
+                show_duration(timeout)
+            ));
+        }
+        if timeout > TIMEOUT_MAX && workload.is_real() {
+            return Err(format!(
+                "with a timeout of {}, each step of a probe would last three times as long; expected a --timeout of at most 1 hour",
+                show_duration(timeout)
+            ));
+        }
+        // The result names the timeout that was used.
+        let mut plan = Self::of(workload, timeout.min(TIMEOUT_MAX), allowed, false);
+        // The first requests would fail the whole probe for a broken delete. Its experiment tries it instead.
+        if let Some(real) = plan.workload.target.real_mut() {
+            real.spec_mut().clients.has_deletes = false;
+        }
+        if plan.absences.is_empty() {
+            return Err("a probe counts replicas by pausing or killing them, down to the last; expected pause or kill in --nemesis".to_owned());
+        }
+        Ok(plan)
+    }
+
+    /// The experiments that the faults and the operations of a run allow.
+    pub(crate) fn in_run(workload: &RunSpec) -> Self {
+        Self::of(workload, workload.sim.timeout, Some(&workload.nemesis), true)
+    }
+
+    fn of(
+        given: &RunSpec,
+        timeout: Nanos,
+        allowed: Option<&[FaultSchedule]>,
+        is_in_run: bool,
+    ) -> Self {
+        let mut workload = without_load(given);
+        let settings = settings_of(&workload);
+        let choice = settings.as_ref().and_then(|settings| settings.choice().ok());
+        let nodes = workload.config.n;
+        let is_spread = choice.map_or(nodes > 3, |choice| choice.n() < nodes);
+        workload.clients.count =
+            2 * u32::from(nodes).max(if is_spread { KEYS_IF_SPREAD } else { KEYS });
+        workload.sim.timeout = timeout;
+        let (retry_time, settling, expiry) = if workload.is_real() {
+            (2 * timeout, 200 * MILLISECOND, 1500 * MILLISECOND)
+        } else {
+            (30 * timeout, timeout, 2 * timeout)
+        };
+        let allows = |(kind, value)| {
+            allowed.is_none_or(|all| all.iter().any(|fault| covers(fault, kind, value, is_in_run)))
+        };
+        let other = if workload.keeps_siblings() { Experiment::Ties } else { Experiment::Siblings };
+        let planned = |experiment: Experiment| {
+            let mut property = experiment.planned(&workload);
+            let is_allowed = experiment.faults().iter().copied().all(allows)
+                && (experiment != Experiment::Delete || !is_in_run || given.has_deletes());
+            if !is_allowed && property.observation == Observation::NotReached {
+                property.observation = Observation::Skipped(
+                    "that needs other faults or operations than were chosen".to_owned(),
+                );
+            }
+            property
+        };
+        let properties = Experiment::ALL
+            .into_iter()
+            .filter(|experiment| *experiment != other)
+            .map(planned)
+            .collect();
+        let absences = [Absence::Silent, Absence::Stopped]
+            .into_iter()
+            .filter(|absence| allows((absence.fault(), 0)))
+            .collect();
+        let sizes =
+            settings.and_then(|settings| declared_sizes(&workload, &settings)).unwrap_or_default();
+        let mut plan =
+            Self { workload, retry_time, settling, expiry, absences, is_in_run, sizes, properties };
+        for Property { experiment, observation, .. } in &plan.properties {
+            if *observation == Observation::NotReached && !plan.needs_own_cluster(*experiment) {
+                experiment.add_to(&mut plan.workload);
+            }
+        }
+        for absence in &plan.absences {
+            add_fault(&mut plan.workload, absence.fault(), 0);
+        }
+        plan
+    }
+
+    /// That of the workload, with the settings that tell it from the others of a list.
+    pub fn name(&self) -> String {
+        let settings = self
+            .workload
+            .real()
+            .into_iter()
+            .flat_map(|real| real.spec().settings.iter().chain(&real.spec().server_settings));
+        settings.fold(self.workload.name.clone(), |text, (name, value)| {
+            format!("{text} {name}={value}")
+        })
+    }
+
+    /// For how long writes are repeated after the end of all faults.
+    pub(super) fn recovery_time(&self) -> Nanos {
+        let time = self.workload.clients.restart_timeout.max(self.retry_time);
+        // A run has bounds of its own, on time and on memory.
+        if self.workload.is_real() || self.is_in_run {
+            time
+        } else {
+            time.min(RECOVERY_TIMEOUTS_MAX.saturating_mul(self.workload.sim.timeout))
+        }
+    }
+
+    /// This is only known once the cluster has started.
+    pub(super) fn fails_on_missing_keys(&self) -> bool {
+        self.workload.real().is_some_and(|real| real.spec().fails_on_missing_keys())
+    }
+
+    /// Whether a fault can come between two rounds of a write. Commands for a cluster that already runs take too long.
+    pub(super) fn can_interrupt_writes(&self) -> bool {
+        self.absences.contains(&Absence::Silent)
+            && !self.workload.target.is_existing()
+            && !self.workload.real().is_some_and(RealCluster::has_leader)
+    }
+
+    /// What it is going to do to the nodes, in sentences.
+    pub fn steps(&self) -> Vec<String> {
+        let time = show_duration(self.retry_time + self.workload.sim.timeout);
+        let of_sizes = self.absences.iter().map(|absence| {
+            let verb = if *absence == Absence::Silent { "Pause" } else { "Kill" };
+            format!("{verb} one node after the other, until only one is left. Each step lasts up to {time}.")
+        });
+        let is_planned = |experiment| {
+            self.properties
+                .iter()
+                .any(|it| it.experiment == experiment && it.observation == Observation::NotReached)
+        };
+        let others = [
+            (
+                Experiment::Overwrite,
+                "Cut all links but those within one smallest quorum, for several such quorums. Also cut all links.",
+            ),
+            (
+                Experiment::Lease,
+                "Pause the leader and cut it off, if there is one, until another node has taken over.",
+            ),
+        ];
+        of_sizes
+            .chain(
+                others
+                    .into_iter()
+                    .filter(|(experiment, _)| is_planned(*experiment))
+                    .map(|(_, text)| text.to_owned()),
+            )
+            .collect()
+    }
+
+    /// libfaketime breaks some programs, such as those that sleep in Python 3.11. Their errors would hide other flaws.
+    pub(crate) fn needs_own_cluster(&self, experiment: Experiment) -> bool {
+        experiment == Experiment::Clocks && self.workload.is_real() && !self.is_in_run
+    }
+
+    /// The plan for that cluster.
+    pub(crate) fn with_skew(&self) -> Self {
+        let mut workload = without_load(&self.workload);
+        Experiment::Clocks.add_to(&mut workload);
+        if workload.own_server().is_some() {
+            workload.live.start_timeout =
+                workload.live.start_timeout.min(self.retry_time.max(LONG_TIMEOUT));
+        }
+        Self { workload, ..self.clone() }
+    }
+
+    /// What lies beyond the probe, given the longest time for which an operation has waited in vain.
+    pub(super) fn limits(&self, longest_failure: Nanos) -> Vec<String> {
+        let (workload, timeout) = (&self.workload, self.workload.sim.timeout);
+        let [waited, lasted] = [timeout, self.retry_time].map(show_duration);
+        let mut all = vec![format!(
+            "what the store does after an operation has waited for {waited}, or a fault has lasted for {lasted}"
+        )];
+        if workload.client_program().is_some() && (1..timeout / 2).contains(&longest_failure) {
+            all.push(format!("later answers, if the client program has a timeout of its own: it reported each failure within {}", show_duration(longest_failure)));
+        }
+        if self.has_untested_members() {
+            all.push(
+                "the declared sizes: the cluster may have members that the faults do not reach"
+                    .to_owned(),
+            );
+        }
+        all
+    }
+
+    fn has_untested_members(&self) -> bool {
+        self.workload.existing().is_some_and(|existing| {
+            existing.spec().view().is_none_or(|view| view.members.len() > existing.nodes.len())
+        })
+    }
+
+    /// The result before any experiment.
+    pub(super) fn unmeasured(&self) -> Probed {
+        let (workload, [reads, writes]) = (
+            &self.workload,
+            if self.has_untested_members() { Default::default() } else { self.sizes.clone() },
+        );
+        Probed {
+            workload: self.name(),
+            crash: None,
+            is_simulated: !workload.is_real(),
+            nodes: workload.config.n.into(),
+            stored: String::new(),
+            reads,
+            writes,
+            properties: self.properties.clone(),
+            gaps: Vec::new(),
+            unmeasured: vec![Absence::Silent, Absence::Stopped],
+            limits: Vec::new(),
+            accusation: String::new(),
+            lacks_quorums: workload.own_server().is_some_and(|server| server.quorums.is_none())
+                && workload.real().is_some_and(|real| !real.has_leader()),
+        }
+    }
+}
+
+/// The same cluster, with plain reads and writes by all clients, and without faults.
+fn without_load(workload: &RunSpec) -> RunSpec {
+    let mut workload = workload.clone();
+    (workload.script, workload.lifecycle.runbook) = (None, None);
+    workload.nemesis.clear();
+    workload.lifecycle.experiments = (!workload.target.is_existing()).then_some(Experiments::Probe);
+    workload.lifecycle.deletes = 0;
+    workload.clients.registers.mix = Mix { read: 1, write: 1, cas: 0 };
+    workload.clients.registers.writers = Writers::All;
+    workload
+}
+
+fn settings_of(workload: &RunSpec) -> Option<DatabaseConfig> {
+    let deployment = Options::of_run(workload)?.deployment().ok()?;
+    deployment.config(deployment.datasets.first()?).ok()
+}
+
+/// R and W of a store with strict quorums: no operation may succeed with fewer replicas.
+pub(crate) fn strict_quorums(workload: &RunSpec) -> Option<[usize; 2]> {
+    let [reads, writes] = declared_sizes(workload, &settings_of(workload)?)?;
+    Some([reads.declared?, writes.declared?])
+}
+
+/// Whether a fault of the nemesis allows that of an experiment. The guarantee of a run may rely on some nodes that never restart.
+fn covers(fault: &FaultSchedule, kind: &FaultKind, value: u64, is_in_run: bool) -> bool {
+    fault.kind == kind
+        && (*kind != FaultKind::CRASH
+            || fault.value >= value && (!is_in_run || fault.targets.contains(&Targets::All)))
+}
+
+fn add_fault(workload: &mut RunSpec, kind: &'static FaultKind, value: u64) {
+    if !workload.has_fault(kind) {
+        workload.nemesis.push(FaultSchedule {
+            kind,
+            targets: Targets::of(kind.usual, false, false),
+            value,
+            interval: workload.sim.timeout,
+            duration: workload.sim.timeout,
+            at_message: false,
+            directions: Directions::NONE,
+        });
+    }
+}
+
+/// Those of reads and of writes.
+fn declared_sizes(workload: &RunSpec, settings: &DatabaseConfig) -> Option<[QuorumSize; 2]> {
+    let choice = settings.choice().ok()?;
+    let (config, (reads, writes)) = (choice.config().ok()?, choice.smallest_quorums()?);
+    let declared = match config.quorum_sizes() {
+        Some([_, r, w]) => [Some(reads.min(r.into())), Some(writes.min(w.into()))],
+        // A leader may answer alone while its lease lasts, and a sloppy coordinator may count its own hints.
+        // Where writes go on with fewer nodes than usually hold them, their number is not fixed.
+        None => [None, choice.fewest_holders().filter(|holders| *holders <= writes)],
+    };
+    // Elsewhere it matters which nodes run, and the probe takes them away in only one order.
+    let any_nodes_suffice = config.quorum_sizes().is_some()
+        && config.system.is_none()
+        && config.data_centres.is_empty()
+        && config.byzantine == 0
+        && choice.n() == workload.config.n;
+    Some([(declared[0], reads), (declared[1], writes)].map(|(declared, sufficient)| QuorumSize {
+        declared,
+        sufficient: any_nodes_suffice.then_some(sufficient),
+        fewest: None,
+    }))
+}
+
+impl Experiment {
+    /// The guarantee is that of a run with the same faults, so a probe and `explain` cannot disagree on it.
+    fn planned(self, cluster: &RunSpec) -> Property {
+        let mut workload = cluster.clone();
+        self.add_to(&mut workload);
+        let obstacle = self.obstacle(&workload);
+        let condition = workload.promise().condition;
+        let is_current = condition.forbids(Anomaly::StaleRead);
+        let is_declared = match self {
+            // Each node may show its client another one of the siblings.
+            Self::Ties => {
+                is_current
+                    && workload
+                        .modelled_config()
+                        .is_none_or(|config| config.protocol != Protocol::Siblings)
+            }
+            Self::Siblings | Self::Overwrite | Self::Delete | Self::Lease | Self::Clocks => {
+                is_current
+            }
+            Self::WriteBack => condition == Condition::Linearizable,
+            Self::PowerCut => {
+                is_current
+                    || workload.durability().promise == DurabilityPromise::Guaranteed
+                        && workload.reads_reach_every_replica()
+            }
+        };
+        let observation = obstacle.map_or(Observation::NotReached, Observation::Skipped);
+        Property { experiment: self, is_declared, observation }
+    }
+
+    /// Each with the value of its setting.
+    pub(super) fn faults(self) -> &'static [(&'static FaultKind, u64)] {
+        match self {
+            Self::Ties | Self::Siblings => &[],
+            Self::Overwrite | Self::Delete | Self::WriteBack => &[(&FaultKind::PARTITION, 0)],
+            Self::Lease => &[(&FaultKind::PARTITION, 0), (&FaultKind::PAUSE, 0)],
+            Self::Clocks => &[(&FaultKind::CLOCK_SKEW, SKEW)],
+            Self::PowerCut => &[(&FaultKind::CRASH, 1)],
+        }
+    }
+
+    /// Gives a workload the faults and operations of this experiment.
+    fn add_to(self, workload: &mut RunSpec) {
+        for &(kind, value) in self.faults() {
+            add_fault(workload, kind, value);
+        }
+        workload.lifecycle.deletes += u32::from(self == Self::Delete);
+        workload.prepare_for_faults();
+    }
+
+    /// Why the experiment is impossible, as a clause.
+    fn obstacle(self, workload: &RunSpec) -> Option<String> {
+        let why = match (self, &workload.target) {
+            (Self::Delete, _) => workload.lacks_deletes().map(|_| "these clients cannot delete"),
+            (Self::Lease, _) if workload.config.n == 1 => Some("there is only one node"),
+            (Self::Lease, Target::Installed(real)) if !real.has_leader() => {
+                Some("no leader is known")
+            }
+            (Self::Clocks | Self::PowerCut, Target::Program(_)) => {
+                Some("that needs a table [server]")
+            }
+            (Self::Clocks | Self::PowerCut, Target::Existing(_)) => {
+                Some("that needs nodes that Quorate starts")
+            }
+            (Self::Clocks, Target::Installed(real)) => real
+                .system
+                .db
+                .clock_skew_unsupported()
+                .or(real.has_leader().then_some("a leader orders the writes"))
+                .or_else(|| (!can_skew_clocks()).then_some("libfaketime is not installed")),
+            (Self::PowerCut, _) if workload.fault_that_clears_memory().is_some() => {
+                Some("the data is only in memory")
+            }
+            (Self::PowerCut, Target::Installed(_)) => {
+                return missing_for_own_disks().map(|missing| format!("that needs {missing}"));
+            }
+            _ => None,
+        };
+        why.map(str::to_owned)
+    }
+}

@@ -1,0 +1,103 @@
+//! What a real store has done wrong, although the checker of its history may accept that.
+
+use quorate_checker::{Explanation, Gap};
+use quorate_harness::support::escape;
+use quorate_harness::support::time::show_duration;
+use quorate_knowledge::workloads::RunSpec;
+
+use super::{corruption, quorums};
+use crate::run::Run;
+use crate::siblings::{Mistake, Verdict};
+use crate::timing::Hang;
+
+/// The names of the findings.
+pub(crate) const DEFECTS: [&str; 9] = [
+    corruption::DIVERGED,
+    corruption::STUCK,
+    corruption::REPORTED,
+    quorums::TOO_FEW_REPLICAS,
+    quorums::DISAGREEING_READS,
+    MISSING_SIBLING,
+    REPLACED_SIBLING,
+    UNWRITTEN_SIBLING,
+    HANG,
+];
+const MISSING_SIBLING: &str = "missing-sibling";
+const REPLACED_SIBLING: &str = "replaced-sibling";
+const UNWRITTEN_SIBLING: &str = "unwritten-sibling";
+const HANG: &str = "hang";
+
+#[derive(Debug, Clone)]
+pub(crate) struct Defect {
+    pub(crate) finding: &'static str,
+    /// What was found, as a clause.
+    pub(crate) clause: String,
+    pub(crate) explanation: Explanation,
+}
+
+impl Defect {
+    pub(super) fn new(finding: &'static str, clause: String, story: Vec<String>) -> Self {
+        let explanation =
+            Explanation { title: format!("{finding}: {clause}"), story, timeline: String::new() };
+        Self { finding, clause, explanation }
+    }
+}
+
+/// At most one of each finding.
+pub(super) fn found(workload: &RunSpec, run: &Run) -> Vec<Defect> {
+    if !workload.is_real() {
+        return Vec::new();
+    }
+    let mut all = corruption::found(workload, run);
+    all.extend(quorums::too_few_replicas(workload, run));
+    all.extend(of_siblings(workload, run).or_else(|| quorums::disagreeing_reads(workload, run)));
+    all.extend(run.timing.service.store.hang.map(|hang| of_hang(workload, hang)));
+    all
+}
+
+/// Why the history alone cannot show that the store is correct. A later check sees nothing else.
+pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
+    Some(Gap::Untested(match (found(workload, run).first(), &run.timing.service.store.siblings) {
+        (Some(found), _) => {
+            format!("the run found that {}, which a check of the values does not see", found.clause)
+        }
+        (None, Some(Verdict::Unsettled)) => {
+            "the nodes still returned different siblings at the end".to_owned()
+        }
+        (None, Some(Verdict::Ambiguous)) => {
+            "siblings can only be checked if no value is written to a key twice".to_owned()
+        }
+        (None, _) => corruption::uncompared(workload, run)?,
+    }))
+}
+
+fn of_siblings(workload: &RunSpec, run: &Run) -> Option<Defect> {
+    let Some(Verdict::Violated(flaw)) = &run.timing.service.store.siblings else { return None };
+    let finding = match flaw.mistake {
+        Mistake::Unwritten(_) => UNWRITTEN_SIBLING,
+        Mistake::Missing(_) => MISSING_SIBLING,
+        Mistake::Replaced(..) => REPLACED_SIBLING,
+    };
+    Some(Defect::new(finding, flaw.clause().to_owned(), vec![flaw.story(&workload.node_names)]))
+}
+
+fn of_hang(workload: &RunSpec, Hang { node, operation, waited, error }: Hang) -> Defect {
+    let (node, function) = (&workload.node_names[usize::from(node)], operation.action.name());
+    let story = vec![
+        format!(
+            "{node} had served {function}s earlier in the run, and then one of key {} stalled.",
+            operation.key
+        ),
+        format!(
+            "After the load had ended, another {function} of that key did not succeed within {} ({}).",
+            show_duration(waited),
+            escape::line(error)
+        ),
+        "The usual cause is a deadlock, which a stack dump of the nodes would show.".to_owned(),
+    ];
+    Defect::new(
+        HANG,
+        format!("{function}s through {node} hang, although no fault was injected"),
+        story,
+    )
+}

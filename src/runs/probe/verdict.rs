@@ -1,0 +1,87 @@
+//! Whether what a probe has measured contradicts what is declared.
+
+use quorate_checker::{Assessment, Conclusion, Gap};
+use quorate_harness::support::wording::counted;
+use quorate_knowledge::workloads::Caveats;
+
+use super::Probed;
+use crate::judge::Headline;
+
+impl Probed {
+    pub fn headline(&self) -> Headline {
+        let too_small = self.sizes().into_iter().filter_map(|(operation, size)| {
+            let (success, declared) = size.contradiction()?;
+            Some(format!(
+                "{operation}s need {}, not {declared}",
+                counted(success.nodes.len() as u64, "replica")
+            ))
+        });
+        if let too_small @ [_, ..] = &too_small.collect::<Vec<_>>()[..] {
+            return Headline::violated(
+                format!("The declared quorums do not hold: {}", too_small.join("; ")),
+                false,
+            );
+        }
+        if let Some((experiment, _)) = self.violated(true).next() {
+            return Headline::violated(
+                format!("{}: {}", self.accusation, experiment.flaw()),
+                false,
+            );
+        }
+        if let Some(crash) = &self.crash {
+            return Headline::violated(format!("{}: {crash}", self.accusation), false);
+        }
+        let mut assessment = Assessment::default().with(self.all_gaps().map(Gap::Untested));
+        assessment.add_keys(1, 0);
+        match (assessment.conclusion(), self.reads.measured(), self.writes.measured()) {
+            (Conclusion::Pass(pass), Some(r), Some(w)) => {
+                let mut text = format!(
+                    "Reads need {} and writes {w}, as the settings allow",
+                    counted(r as u64, "replica")
+                );
+                if let Some((experiment, _)) = self.violated(false).next() {
+                    text += &format!("; they also allow that {}", experiment.flaw());
+                }
+                Headline::passed(pass, text)
+            }
+            _ => Headline::inconclusive(self.all_gaps().next().unwrap_or_default()),
+        }
+    }
+
+    /// The headline for several settings, of which there were `planned` ones: that of the worst.
+    pub fn overall(all: &[Self], planned: usize) -> Headline {
+        let with = |code| all.iter().filter(move |probed| probed.headline().exit_code() == code);
+        let named = |probed: &Self| format!("of {planned} settings, such as {}", probed.workload);
+        let mut assessment = Assessment::default().with((all.len() < planned).then(|| {
+            Gap::Untested(format!("only {} of {planned} settings were probed", all.len()))
+        }));
+        assessment = assessment.with(with(2).next().map(|first| {
+            Gap::Untested(format!("the result is open for {} {}", with(2).count(), named(first)))
+        }));
+        assessment.add_keys(1, 0);
+        match (all, with(1).next(), assessment.conclusion()) {
+            ([only], ..) if planned == 1 => only.headline(),
+            (_, Some(first), _) => Headline::violated(
+                format!("What is declared does not hold for {} {}", with(1).count(), named(first)),
+                false,
+            ),
+            (.., Conclusion::Pass(pass)) => Headline::passed(
+                pass,
+                format!("All {planned} settings behave as they are declared"),
+            ),
+            _ => Headline::inconclusive(&assessment.gaps()[0]),
+        }
+    }
+
+    pub fn caveats(&self) -> Caveats {
+        let races = "races, and the load and faults of the workload; `quorate torture` tests those"
+            .to_owned();
+        let failures =
+            self.gaps.iter().filter(|_| self.headline().exit_code() == 1).cloned().collect();
+        Caveats {
+            not_tested: [self.not_tested(), vec![races]].concat(),
+            failures,
+            ..Caveats::default()
+        }
+    }
+}

@@ -1,0 +1,326 @@
+//! What the responses of a store showed besides values: its versions, errors that say that the test data does not exist,
+//! and whether it was still catching up at the end. The history in memory has none of these.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Range;
+
+use quorate_harness::client::{Action, Operation, Version};
+use quorate_harness::protocol::{Key, NodeId, NodeSet, Value};
+use quorate_harness::support::escape;
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::counted;
+use quorate_harness::world::servers::CorruptionReport;
+use rustc_hash::FxHashMap;
+
+use crate::siblings;
+
+/// The evidence of a run that its values do not carry.
+#[derive(Debug, Clone, Default)]
+pub struct StoreEvidence {
+    /// The first contradiction of each register, in the order of their occurrence.
+    pub(crate) contradictions: Vec<Contradiction>,
+    /// `None` if all nodes ended at the same version, or if they were not compared.
+    pub(crate) disagreement: Option<Disagreement>,
+    /// `None` unless a node still denied at the end that the test data exists.
+    pub(crate) absence: Option<Absence>,
+    /// The objects, other than registers, that lacked an acknowledged write at the end while the store showed no later
+    /// one either.
+    pub(crate) lagging: BTreeSet<Key>,
+    /// For the lists and registers of transactions that were written and read at the end, what they lacked then.
+    pub(crate) remains: BTreeMap<Key, Remains>,
+    /// For each round of final reads, and by the name of a key, the nodes that said that another shard has it.
+    pub(crate) of_other_shards: Vec<BTreeMap<String, NodeSet>>,
+    /// For each round of final reads, and by the name of a key, the siblings that simulated replicas had after it. Empty
+    /// unless reads pick one of several, and the replicas could be looked into.
+    pub(crate) stored_siblings: Vec<BTreeMap<String, Vec<Value>>>,
+    /// Whether Quorate relayed the links between the nodes, and no node ever used one.
+    pub(crate) are_nodes_unconnected: bool,
+    /// How long each step of the runbook took.
+    pub(crate) step_times: Vec<Nanos>,
+    /// Which step or repair did not succeed, and why, as a clause.
+    pub(crate) failed_step: Option<String>,
+    /// Whether all replicas were repaired after the last fault.
+    pub(crate) is_repaired: bool,
+    pub replicas: ReplicaComparison,
+    /// `None` unless an audit has restarted the nodes.
+    pub restart: Option<AuditRestart>,
+    /// A line or a file that a fault has always waited for in vain.
+    pub(crate) missed_cue: Option<String>,
+    pub(crate) corruption_reports: Vec<CorruptionReport>,
+    /// The nodes that were down at the end because they refused to run with a damaged file.
+    pub refusing: NodeSet,
+    /// Whether Quorate has started the nodes, and only one of them ever led.
+    pub(crate) has_kept_its_leader: bool,
+    /// What the run was waiting for when it was stopped.
+    pub missing_writes: Option<MissingWrites>,
+    /// `None` if the nodes were simulated, or if the run could not pass anyway.
+    pub final_writes: Option<FinalWrites>,
+    /// A node that could no longer read a key at the end, with its error.
+    pub(crate) unreadable: Option<(NodeId, Key, &'static str)>,
+    /// By whether they are writes, and whether they need a partition.
+    pub(crate) shortfalls: BTreeMap<(bool, bool), Shortfall>,
+    pub(crate) replicas_by_call: ReplicasByCall,
+    /// `None` unless the store keeps siblings.
+    pub(crate) siblings: Option<siblings::Verdict>,
+    pub(crate) hang: Option<Hang>,
+    /// What the experiments of the run have left out.
+    pub(crate) not_tested: Vec<String>,
+    pub(crate) quorums: Option<crate::experiments::MeasuredQuorums>,
+}
+
+/// By the position of the invocation of a successful operation.
+pub(crate) type ReplicasByCall = FxHashMap<u32, Replicas>;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Replicas {
+    Acknowledged(NodeSet),
+    Answered(NodeSet),
+    /// A real store does not say whom it has asked, but faults have left it only these nodes.
+    Reachable(NodeSet),
+}
+
+/// The first of some operations that succeeded with fewer reachable replicas than are declared.
+#[derive(Debug, Clone)]
+pub(crate) struct Shortfall {
+    pub(crate) operation: Operation,
+    pub(crate) node: NodeId,
+    pub(crate) time: Range<Nanos>,
+    pub(crate) reachable: NodeSet,
+    pub(crate) declared: usize,
+    /// Whether enough nodes ran, but were cut off.
+    pub(crate) needs_partition: bool,
+    pub(crate) count: u64,
+}
+
+/// An operation that an idle cluster without faults did not complete.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Hang {
+    pub(crate) node: NodeId,
+    pub(crate) operation: Operation,
+    pub(crate) waited: Nanos,
+    pub(crate) error: &'static str,
+}
+
+/// The writes through each node with which a run has ended.
+#[derive(Debug, Clone, Default)]
+pub struct FinalWrites {
+    pub accepting: NodeSet,
+    /// The last error of each node that returned one.
+    pub(crate) errors: BTreeMap<NodeId, &'static str>,
+    /// Whether the cluster accepts writes as it did before the faults.
+    pub is_complete: bool,
+    pub waited: Nanos,
+}
+
+impl FinalWrites {
+    /// The nodes that accepted no write with their errors, as in `n1, n2 (read-only); n3 (timed-out)`.
+    pub fn refusals(&self, names: &[String]) -> String {
+        let mut by_error = BTreeMap::<&str, Vec<&str>>::new();
+        for (node, error) in self.errors.iter().filter(|(node, _)| !self.accepting.contains(**node))
+        {
+            by_error.entry(error).or_default().push(&names[usize::from(*node)]);
+        }
+        let all = by_error
+            .iter()
+            .map(|(error, nodes)| format!("{} ({})", nodes.join(", "), escape::line(error)));
+        all.collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// The acknowledged writes that no node returned in the last complete round of final reads. They may still arrive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct MissingWrites {
+    /// One for each key that lacks a write.
+    pub(crate) count: u64,
+    /// The time without writes and faults before that round.
+    pub(crate) waited_ns: Nanos,
+}
+
+impl MissingWrites {
+    pub(crate) fn amount(self) -> String {
+        format!("at least {}", counted(self.count, "acknowledged write"))
+    }
+}
+
+impl fmt::Display for MissingWrites {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} still missing after {}", self.amount(), show_duration(self.waited_ns))
+    }
+}
+
+/// The result of reading the replicas by the means of the system.
+#[derive(Debug, Clone, Default)]
+pub enum ReplicaComparison {
+    #[default]
+    NotCompared,
+    /// So many replicas were read.
+    Equal(usize),
+    Diverged(Divergence),
+    /// A node answered promptly, but stayed at one position behind the others.
+    Stuck {
+        node: NodeId,
+        position: String,
+        waited: Nanos,
+    },
+    /// A node did not reach the position of the others, or could not be read.
+    Unsettled {
+        node: NodeId,
+        why: String,
+        waited: Nanos,
+    },
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct AuditRestart {
+    /// The nodes that were up to date and those that lagged, if these accepted a write without the rest.
+    pub fed: Option<(NodeSet, NodeSet)>,
+}
+
+/// Two replicas that have applied the same part of the log, and differ.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Divergence {
+    pub(crate) nodes: [NodeId; 2],
+    pub(crate) position: String,
+    /// What differs, with its value on each node.
+    pub(crate) differences: BTreeMap<String, [Option<String>; 2]>,
+    /// What each further replica at that position has, in the order of the differences.
+    pub(crate) others: Vec<(NodeId, Vec<Option<String>>)>,
+}
+
+impl Divergence {
+    /// What a node has of something that differs; `None` if its replica was not compared, or if that does not differ.
+    pub(crate) fn value_on(&self, node: NodeId, name: &str) -> Option<&str> {
+        let (place, (_, values)) =
+            self.differences.iter().enumerate().find(|(_, (other, _))| *other == name)?;
+        let of_others = self.others.iter().map(|(node, values)| (node, &values[place]));
+        let (_, value) =
+            self.nodes.iter().zip(values).chain(of_others).find(|(other, _)| **other == node)?;
+        Some(value.as_deref().unwrap_or("nothing"))
+    }
+
+    /// The indices and names of the differences, those of the rarest kind first. One lost write may shift the versions of all later ones.
+    pub(crate) fn by_rarity(&self) -> Vec<(usize, &String)> {
+        let kind = |name: &String| -> Vec<bool> {
+            let [one, other] =
+                self.differences[name].each_ref().map(|it| it.iter().flat_map(|it| it.split(' ')));
+            one.zip(other).map(|(one, other)| one == other).collect()
+        };
+        let mut counts = BTreeMap::<Vec<bool>, usize>::new();
+        self.differences.keys().for_each(|name| *counts.entry(kind(name)).or_default() += 1);
+        let mut all: Vec<_> =
+            self.differences.keys().enumerate().map(|it| (counts[&kind(it.1)], it)).collect();
+        all.sort_unstable();
+        all.into_iter().map(|(_, it)| it).collect()
+    }
+
+    /// Whether the same nodes still differ in all these names. Their position may move on, and each marker may add a difference.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.nodes == other.nodes
+            && self.differences.keys().all(|name| other.differences.contains_key(name))
+    }
+}
+
+/// What the final reads found of a list or a register of transactions.
+#[derive(Debug, Clone)]
+pub(crate) struct Remains {
+    /// The acknowledged values that no read returned.
+    pub(crate) missing: Vec<Value>,
+    pub(crate) is_empty: bool,
+}
+
+/// A successful operation that returned the version of the value that it read or wrote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct VersionedOp {
+    pub(crate) process: u32,
+    pub(crate) node: NodeId,
+    pub(crate) is_write: bool,
+    pub(crate) value: Value,
+    pub(crate) version: Version,
+    /// The positions of its invocation and its completion in the history.
+    pub(crate) call: u32,
+    pub(crate) ret: u32,
+    /// The time of its completion.
+    pub(crate) at: Nanos,
+}
+
+impl VersionedOp {
+    /// The value that a successful operation on a register wrote or read, and whether it wrote it.
+    pub(crate) fn value_of(action: Action, read: Option<Value>) -> Option<(Value, bool)> {
+        match action {
+            Action::Write(value) | Action::Cas { new: value, .. } => Some((value, true)),
+            _ => read.map(|value| (value, false)),
+        }
+    }
+}
+
+/// Two operations on a register whose versions cannot both be right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Contradiction {
+    pub(crate) key: Key,
+    pub(crate) rule: BrokenRule,
+    /// In the order of their completions.
+    pub(crate) ops: [VersionedOp; 2],
+}
+
+/// How two operations contradict each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BrokenRule {
+    /// They have the same version, but different values.
+    TwoValues,
+    /// They have the same value, which was written once, but different versions.
+    TwoVersions,
+    /// The second began after the first had completed, but has a lower version.
+    Decrease,
+}
+
+/// The last reads of the register with the highest version, which did not agree.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Disagreement {
+    pub(crate) key: Key,
+    /// The nodes through which it was read, with the version; `None` if the register was empty there.
+    pub(crate) versions: Vec<(NodeId, Option<Version>)>,
+    /// The nodes through which it could not be read.
+    pub(crate) unread: Vec<NodeId>,
+    /// How long clients repeated these reads.
+    pub(crate) waited: Nanos,
+}
+
+/// The last responses of all nodes to a read, of which some say that the table or stream with the test data does not
+/// exist.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Absence {
+    /// The name of that error.
+    pub(crate) error: &'static str,
+    /// The nodes that returned it.
+    pub(crate) denying: Vec<NodeId>,
+    /// The nodes that did not respond.
+    pub(crate) silent: Vec<NodeId>,
+    /// Whether a node returned another error instead, or data in this or an earlier round of these reads.
+    pub(crate) is_disputed: bool,
+    /// The time since the last fault was healed.
+    pub(crate) waited: Nanos,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lost_write_comes_before_the_versions_that_it_has_shifted() {
+        for lost in 0..9 {
+            let values = |key: usize| {
+                [(key + 1, 5), (key, 5 - usize::from(key == lost))]
+                    .map(|it| Some(format!("revision {} after {} puts", it.0, it.1)))
+            };
+            let differences = (0..9).map(|key| (key.to_string(), values(key))).collect();
+            let divergence = Divergence {
+                nodes: [0, 1],
+                position: String::new(),
+                differences,
+                others: Vec::new(),
+            };
+            assert_eq!(divergence.by_rarity()[0], (lost, &lost.to_string()));
+        }
+    }
+}
