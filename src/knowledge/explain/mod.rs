@@ -50,4 +50,5 @@ pub use proposal::{Proposal, Search};
 pub use repository::{Accepted, Checkout, Examined, Finding, Gate, Level, Lint, Report, State};
 pub use restart::Restart;
 pub use review::{Group, Review};
+pub use started::StartError;
 pub use step::{Action, Step};

@@ -197,21 +197,3 @@ pub(super) fn why_untestable(workload: &RunSpec) -> Option<String> {
     };
     Some(problem)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_kill_in_a_mode_that_buffers_writes_may_take_all_data() {
-        let may = |write: &str, fault: &str| {
-            let text = format!(
-                "[system]\nname = \"postgresql\"\nwrite = \"{write}\"\n[[nemesis]]\nfault = \"{fault}\""
-            );
-            let file = File::parse(std::path::Path::new("test.toml"), &text).unwrap();
-            file.to_spec().unwrap().kills_buffered_writes()
-        };
-        assert!(may("off", "crash"));
-        assert!(!may("off", "pause") && !may("local", "crash") && !may("on", "crash"));
-    }
-}

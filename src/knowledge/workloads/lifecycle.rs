@@ -27,7 +27,7 @@ pub struct Lifecycle {
     /// Whether the run ends with a repair, and on real nodes with a comparison of the replicas.
     pub final_repair: bool,
     /// Whether the first step of the runbook is not the user's, but stands for more nodes than replicas.
-    pub(crate) has_spare_nodes: bool,
+    pub has_spare_nodes: bool,
     pub experiments: Option<Experiments>,
     pub audit: Option<Audit>,
 }

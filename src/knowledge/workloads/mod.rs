@@ -61,6 +61,7 @@ pub use like::{ModeledSystem, SimulatedDatabase};
 pub use live::{Cut, LiveSettings};
 pub use name::slug;
 pub(crate) use objects::promise as promise_for_objects;
+pub use own_server::unused_settings;
 pub use remedies::{Remedies, Remedy};
 pub use saved_run::CLUSTER_TABLES;
 pub use schedule::{Branch, Schedule};

@@ -3,9 +3,9 @@
 mod guarantee;
 mod http;
 mod settings;
-#[cfg(test)]
-mod tests;
 mod unused;
+
+pub use unused::unused_settings;
 
 use std::sync::Arc;
 
@@ -176,7 +176,7 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     spec.server = Some(Arc::new(server));
     let mut real = RealCluster { system, modes, spec: Arc::new(spec) };
     real.choose(chosen);
-    for warning in unused::warnings(&real) {
+    for warning in unused_settings(&real) {
         warn_once(&warning);
     }
     Ok(Some(real))

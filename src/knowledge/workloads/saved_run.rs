@@ -159,26 +159,3 @@ impl File {
         Ok(RunSpec { like, varied, expect, ..run })
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_saved_run_on_another_cluster_can_be_stored_and_has_an_isolation_level() {
-        let parse = |text: &str| File::parse("w.toml".as_ref(), text).unwrap();
-        let files = [
-            "",
-            "[clients]\nobject = 'rw-register'",
-            "isolation = 'serializable'\n[clients]\nobject = 'rw-register'",
-            "upgrade_to = '18'\n[[nemesis]]\nfault = 'upgrade'",
-        ]
-        .map(|fields| parse(&format!("[system]\nname = 'postgresql'\n{fields}")));
-        for (saved, today) in
-            files[..3].iter().flat_map(|saved| files.iter().map(move |today| (saved, today)))
-        {
-            let run = saved.on_cluster_of(&today.to_spec().unwrap()).unwrap();
-            assert_eq!(parse(&run.to_toml()).to_spec().unwrap(), run);
-        }
-    }
-}

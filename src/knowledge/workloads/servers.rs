@@ -271,42 +271,11 @@ impl File {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
     use crate::cluster::spec::Programs;
 
-    fn resolved(system: &str, field: &str) -> Result<RunSpec, String> {
-        let text = format!("[system]\nname = \"{system}\"\n{field}");
-        File::parse(Path::new("test.toml"), &text).unwrap().to_spec().map_err(|it| it.to_string())
-    }
-
-    fn passing(name: &str) -> String {
-        format!("settings = {{ \"{PASSED}{name}\" = \"1\" }}")
-    }
-
     #[test]
-    fn no_setting_that_quorate_sets_itself_is_passed_on() {
-        let systems = System::startable().filter(|it| it.internals.settings.is_some());
-        let own =
-            systems.flat_map(|it| it.db.settings().iter().map(|own| (it.facts().name, own.name)));
-        let of_modes = [("postgresql", "synchronous_commit"), ("nats", "sync_interval")];
-        for (system, name) in own.chain(of_modes) {
-            match resolved(system, &passing(name)) {
-                Err(error) => assert!(error.contains("itself"), "{error}"),
-                // Releases passed some on, which now count for the guarantee.
-                Ok(workload) => {
-                    assert_eq!(workload.real().unwrap().spec().setting(name), Some("1"));
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn an_upgrade_needs_another_release_that_can_use_the_data() {
-        let upgrade = |from: &str, to: &str| resolved(from, &format!("upgrade_to = \"{to}\""));
-        assert!(upgrade("etcd@3.6", "3.6").unwrap_err().contains("starts with"));
-        assert!(upgrade("postgresql@12.3", "18").unwrap_err().contains("same major"));
+    fn an_upgrade_keeps_the_product() {
         // A whole workload would need these releases to be installed.
         let next = |system, keeps_major, from: &str, to| {
             let spec = ClusterSpec {

@@ -4,9 +4,6 @@
 //! A campaign stores a digest of this text. If the text of a workload changes, a stored campaign can only be continued
 //! or merged as long as its own copy of the workload is intact. So keep the order and the spelling of the fields.
 
-#[cfg(test)]
-mod tests;
-
 use std::collections::BTreeMap;
 
 use quorate_harness::generator::{Pace, Values};

@@ -118,6 +118,8 @@ impl fmt::Display for Headline {
 
 #[cfg(test)]
 mod tests {
+    use quorate_knowledge::workloads::File;
+
     use super::*;
 
     #[test]
@@ -132,5 +134,18 @@ mod tests {
         for (headline, text, code) in cases {
             assert_eq!((headline.to_string().as_str(), headline.exit_code()), (text, code));
         }
+    }
+
+    #[test]
+    fn an_accusation_names_the_settings_that_the_guarantee_does_not_consider() {
+        let text = |name: &str| {
+            let text = format!(
+                "[system]\nname = \"postgresql\"\nsettings = {{ \"server.{name}\" = \"1\" }}"
+            );
+            let workload = File::parse("test.toml".as_ref(), &text).unwrap().to_spec().unwrap();
+            Headline::accusation(&[workload])
+        };
+        assert_eq!(text("fsync"), "BUG, or the effect of server.fsync");
+        assert_eq!(text("shared_buffers"), "BUG");
     }
 }

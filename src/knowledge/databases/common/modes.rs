@@ -35,7 +35,7 @@ impl Access {
     }
 
     /// The mode that is selected.
-    pub(crate) fn of(self, modes: Modes) -> &'static str {
+    pub fn of(self, modes: Modes) -> &'static str {
         match self {
             Self::Read => modes.read,
             Self::Write => modes.write,

@@ -207,22 +207,3 @@ impl fmt::Debug for System {
         f.write_str(self.facts().name)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_database_with_a_url_states_its_failover() {
-        let mut exempt = Vec::new();
-        for server in System::all().filter(|server| server.test_data.is_some()) {
-            let name = server.facts().name;
-            match (server.failover)(&View::default()) {
-                Some(time) => assert_ne!(time, ASSUMED_FAILOVER, "{name} states no failover time"),
-                None => exempt.push(name),
-            }
-        }
-        // The first two have no leader. The others only fail over if discovery finds a group or a tool for that.
-        assert_eq!(exempt, ["cassandra", "galera", "mysql", "postgresql"]);
-    }
-}

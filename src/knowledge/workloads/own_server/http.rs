@@ -203,3 +203,27 @@ pub(super) fn template(
     }
     Ok(RequestTemplate { method, path: path.to_owned(), body: body.to_owned() })
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::template;
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..ProptestConfig::default()
+        })]
+
+        #[test]
+        fn a_template_that_is_accepted_makes_a_valid_request(text in "(GET|P T|get|é) ?[/a?% é\"{<]{0,4}\\$KEY[ a{\n]{0,4}") {
+            if let Ok(template) = template(&text, &["KEY"], &[]) {
+                let path = crate::cluster::own_server::filled(&template.path, &[("KEY", "-12".to_owned())]);
+                prop_assert!(hyper::Request::builder().method(template.method).uri(path).body(()).is_ok());
+            }
+        }
+    }
+}

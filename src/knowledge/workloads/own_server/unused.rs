@@ -12,7 +12,7 @@ use crate::databases::own::protocol_of;
 const SCRIPT_BYTES_MAX: u64 = 1_000_000;
 
 /// A warning for each such setting. It is no error, since earlier releases accepted these files.
-pub(super) fn warnings(real: &RealCluster) -> Vec<String> {
+pub fn unused_settings(real: &RealCluster) -> Vec<String> {
     let Some(server) = &real.spec.server else { return Vec::new() };
     let client = real.spec.clients.program.as_deref();
     let mut warnings = Vec::new();

@@ -336,8 +336,7 @@ mod tests {
     #[test]
     fn what_a_system_does_not_know_is_refused_with_what_it_knows() {
         for (system, settings, expected) in [
-            ("excel", &[][..], "expected one of cassandra"),
-            ("etcd", &[("write", "quorum")], "etcd: unknown setting `write`; settings: --read"),
+            ("etcd", &[("write", "quorum")][..], "etcd: unknown setting `write`; settings: --read"),
             ("etcd", &[("read", "stale")], "read `stale`; expected serializable or linearizable"),
             ("ceph", &[("min_size", "4")], "min_size `4`; expected 1 to 3"),
             ("kafka", &[("write", "1"), ("acks", "all")], "`acks` is given twice"),

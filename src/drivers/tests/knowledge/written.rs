@@ -6,8 +6,8 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 
-use super::*;
-use crate::workloads::{File, Target};
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Target};
 
 fn parse(text: &str) -> File {
     File::parse(Path::new("w.toml"), text).unwrap_or_else(|error| panic!("{error}\n{text}"))

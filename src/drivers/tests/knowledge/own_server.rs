@@ -1,10 +1,12 @@
+//! The table `server` of a workload.
+
+use quorate_harness::nemesis::{FaultKind, NodeKind};
 use std::path::Path;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::*;
-use crate::workloads::RunSpec;
+use quorate_knowledge::workloads::{File, RunSpec, unused_settings};
 
 const HTTP: &str = "http = { read = \"GET /$KEY\", write = \"PUT /$KEY $VALUE\" }";
 
@@ -21,7 +23,7 @@ fn server(fields: &str) -> Result<RunSpec, String> {
 fn a_setting_that_reaches_nothing_is_named() {
     let warnings = |fields: &str| {
         let workload = server(&format!("settings = {{ r = [2, 1] }}\n{fields}")).unwrap();
-        unused::warnings(workload.real().unwrap()).concat()
+        unused_settings(workload.real().unwrap()).concat()
     };
     let per_request = |fields: &str| warnings(&format!("per_request = [\"r\"]\n{fields}"));
     assert!(per_request(HTTP).contains("`r` has no effect: it is per request"));
@@ -43,9 +45,7 @@ fn every_fault_of_a_built_in_system_is_accepted_with_its_field() {
     let all = "client = \"c\"\nleader = \"l\"\njoin = \"j\"\nleave = \"l\"\nupgrade = \"u\"\ncompact = \"c\"\n\
                defragment = \"d\"\nsnapshot = \"s\"\ntransfer_leadership = \"t\"\nfiles = [\"*.db\"]\n\
                snapshot_transfer = { writes = 9, log = \"x\" }";
-    let of_systems = |kind: &&&FaultKind| {
-        kind.unsupported_by(quorate_harness::nemesis::NodeKind::System).is_none()
-    };
+    let of_systems = |kind: &&&FaultKind| kind.unsupported_by(NodeKind::System).is_none();
     for kind in FaultKind::KINDS
         .iter()
         .filter(of_systems)
@@ -119,13 +119,5 @@ proptest! {
         );
         let workload = server(&fields).unwrap();
         prop_assert_eq!(resolved(&workload.to_toml()).unwrap(), workload);
-    }
-
-    #[test]
-    fn a_template_that_is_accepted_makes_a_valid_request(text in "(GET|P T|get|é) ?[/a?% é\"{<]{0,4}\\$KEY[ a{\n]{0,4}") {
-        if let Ok(template) = http::template(&text, &["KEY"], &[]) {
-            let path = crate::cluster::own_server::filled(&template.path, &[("KEY", "-12".to_owned())]);
-            prop_assert!(hyper::Request::builder().method(template.method).uri(path).body(()).is_ok());
-        }
     }
 }

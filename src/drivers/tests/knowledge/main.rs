@@ -1,0 +1,14 @@
+//! Tests of `quorate-knowledge` that need the table of drivers, which its own tests cannot link.
+
+mod existing;
+mod levels;
+mod modes;
+mod own_server;
+mod released_workload;
+mod rows;
+mod servers;
+mod started;
+mod urls;
+mod written;
+
+use quorate_drivers as _;
