@@ -31,7 +31,7 @@ fn text(value: &Value) -> &str {
 
 fn tables() -> Value {
     let mut all = Map::new();
-    let shared = PathBuf::from(project("src/engine/manifests"));
+    let shared = PathBuf::from(project("src/knowledge/manifests"));
     let readers = fs::read_dir(shared.join("readers")).expect("it is there");
     for folder in readers.map(|entry| entry.expect("it is readable").path()).chain([shared]) {
         let Ok(content) = fs::read_to_string(folder.join("fields.toml")) else { continue };

@@ -25,7 +25,7 @@ import yaml  # type: ignore[import-untyped]
 Json = dict[str, Any]
 
 HERE = Path(__file__).resolve().parent
-MANIFESTS = HERE.parents[1] / "src/engine/manifests"
+MANIFESTS = HERE.parents[1] / "src/knowledge/manifests"
 KINDS = {
     "apps": ["StatefulSet", "Deployment", "ReplicaSet"],
     "batch": ["Job"],

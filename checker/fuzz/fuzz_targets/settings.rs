@@ -5,10 +5,10 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/engine/model/latency/table.rs"]
+#[path = "../../../src/harness/latency/table.rs"]
 mod table;
 #[expect(dead_code, reason = "the rest of it reads files")]
-#[path = "../../../src/engine/support/text.rs"]
+#[path = "../../../src/harness/support/text.rs"]
 mod text;
 mod support {
     pub(crate) use crate::text;

@@ -1,7 +1,7 @@
 //! The one owner of the files that commands write. It decides what may be replaced.
 //!
 //! An option that names an output has the type [`OutputFile`], so [`check_outputs`] finds it before the work begins.
-//! The directories of runs, campaigns and archives belong to the engine, which only uses new ones, or its own.
+//! The directories of runs, campaigns and archives belong to `quorate-runs`, which only uses new ones, or its own.
 
 mod content;
 mod preflight;
@@ -104,7 +104,7 @@ impl OutputFile {
         Self { path, kind }
     }
 
-    /// A file of the engine's own directory for a run, a campaign or an archive.
+    /// A file in the directory of a run, a campaign or an archive.
     pub(super) fn in_store(path: PathBuf, kind: Kind) -> Self {
         Self { path, kind }
     }

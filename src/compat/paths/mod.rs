@@ -1,4 +1,4 @@
-//! The public modules: those of the engine, and those that need more than the engine.
+//! The public modules: those that `quorate-runs` lists, and those that need drivers, output or the command line.
 
 pub use quorate_runs::compat::api::paths::*;
 

@@ -25,7 +25,7 @@ fn comments(code: &str, mark: &str) -> String {
 
 fn effect(kind: &FaultKind) -> String {
     let code =
-        source(&format!("src/engine/model/nemesis/faults/{}.rs", kind.name.replace('-', "_")));
+        source(&format!("src/harness/nemesis/faults/{}.rs", kind.name.replace('-', "_")));
     let text = comments(&code, "//! ");
     if !ONLY_NAMED.contains(&kind.name) {
         return text;
@@ -87,7 +87,7 @@ fn add_targets(page: &mut Page) {
     });
     page.table(["Fault", "Default targets", "Other targets", "Setting and its default"], rows);
 
-    let declared = source("src/engine/model/nemesis/draw.rs");
+    let declared = source("src/harness/nemesis/draw.rs");
     let all = FaultKind::KINDS.iter().flat_map(|kind| kind.targets).map(|it| (*it, ()));
     let rows = grouped(all).into_iter().map(|(target, _)| {
         let (before, _) = declared.split_once(&format!("\n    {target:?},")).expect("a variant");

@@ -58,7 +58,7 @@ fn setting([database, name, value]: [&str; 3]) -> [String; 3] {
 
 /// The rows of a private table in `compat::names`, each with the comment on its group.
 fn renamed(table: &str) -> Vec<[String; 3]> {
-    let text = source("src/engine/compat/names.rs");
+    let text = source("src/harness/compat/names.rs");
     let (_, rest) =
         text.split_once(&format!("const {table}: Renamed = &[\n")).expect("the table is there");
     let (mut rows, mut group) = (Vec::new(), "");

@@ -24,7 +24,9 @@ from .signatures import Json, Signatures, tagged
 Key = tuple[str, int]
 
 # Programs only use these through what `quorate` exports of them.
-INTERNAL_CRATES = {"quorate_engine", "quorate_output"}
+INTERNAL_CRATES = {
+    f"quorate_{name}" for name in ("drivers", "harness", "knowledge", "nodes", "output", "platform", "runs")
+}
 
 # Traits that the compiler implements, but that stable Rust cannot name or that programs hardly rely on.
 IGNORED_TRAITS = {"Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin", "UnwindSafe"}
