@@ -1,4 +1,4 @@
-//! Dependencies between the modules of the engine: each uses only those above it in the table of `ARCHITECTURE.md`.
+//! The rules of `ARCHITECTURE.md` and `CONTRIBUTING.md` that the compiler cannot enforce.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,23 +10,16 @@ use quorate::nemesis::FaultKind;
 /// The module with the names and formats of earlier releases.
 const COMPAT: &str = "compat";
 
-/// Modules that only group others. Their members must not use each other in a cycle either.
-const GROUPS: [&str; 4] = ["cluster", "model", "runs", "support"];
-
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn engine() -> PathBuf {
-    root().join("src/engine")
-}
-
-/// The modules in the order of the table in `ARCHITECTURE.md`.
-fn table() -> Vec<String> {
-    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("it is readable");
-    let module =
-        |line: &str| Some(line.strip_prefix("| `src/engine/")?.split_once("/` |")?.0.to_owned());
-    page.lines().filter_map(module).collect()
+/// Whether a file only serves earlier releases, or only has tests.
+fn is_earlier_or_test(path: &Path) -> bool {
+    let inside = path.strip_prefix(root()).expect("it is inside");
+    inside
+        .iter()
+        .any(|part| [COMPAT, "compat.rs", "tests", "tests.rs"].iter().any(|name| part == *name))
 }
 
 /// The code of a module, without comments and tests.
@@ -134,7 +127,7 @@ fn imports(src: &Path) -> Vec<Import> {
             imports.extend(named(&module, &code).iter().map(|path| (owned(&module), owned(path))));
         }
     }
-    assert!(imports.len() > 200, "too few imports found");
+    assert!(imports.len() > 20, "too few imports found");
     imports
 }
 
@@ -153,58 +146,41 @@ fn assert_acyclic(graph: &DiGraphMap<&str, ()>) {
     assert!(cycles.is_empty(), "modules use each other: {cycles:?}");
 }
 
-/// The modules that a `lib.rs` declares.
-fn declared(lib: &str) -> Vec<&str> {
-    let module = |line| str::strip_prefix(line, "pub ").unwrap_or(line).strip_prefix("mod ");
-    lib.lines().filter_map(|line| module(line)?.strip_suffix(';')).collect()
+#[test]
+fn the_modules_of_a_crate_have_no_cyclic_dependencies() {
+    for folder in ["checker/src", "src/harness", "src/knowledge", "src/output", "src/runs"] {
+        let imports = imports(&root().join(folder));
+        let mut graph = graph(&imports, &[]);
+        graph.remove_node(COMPAT);
+        assert_acyclic(&graph);
+    }
+    assert_acyclic(&graph(&imports(&root().join("src/harness")), &["support"]));
+    assert_acyclic(&graph(&imports(&root().join("src/knowledge")), &["cluster"]));
 }
 
 #[test]
-fn modules_use_only_what_is_above_them() {
-    let (src, layers) = (engine(), table());
-    let lib = fs::read_to_string(src.join("lib.rs")).expect("it is readable");
-    let (mut listed, mut declared) = (layers.clone(), declared(&lib));
-    listed.sort_unstable();
-    declared.sort_unstable();
-    assert_eq!(listed, declared, "the table has every module once");
-    assert!(fs::read_dir(&src).expect("it is readable").count() <= 20);
-
-    let layer = |path: &[String]| match path {
-        [module, file, ..] if module == COMPAT && file == "api" => Some(2 * layers.len()),
-        [module, ..] if module == COMPAT => Some(1),
-        _ => layers.iter().position(|layer| Some(layer) == path.first()).map(|place| 2 * place),
-    };
-    let imports = imports(&src);
-    let upwards: Vec<String> = (imports.iter())
-        .filter(|(from, to)| layer(to).is_none() || layer(to) > layer(from))
-        .map(|(from, to)| format!("{} uses {}", from.join("::"), to.join("::")))
-        .collect();
-    assert!(upwards.is_empty(), "{}", upwards.join("\n"));
-    for group in GROUPS {
-        assert_acyclic(&graph(&imports, &[group]));
+fn the_architecture_names_only_files_that_exist() {
+    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("it is readable");
+    let is_path = |word: &&str| word.starts_with("src/") || word.starts_with("checker/");
+    let paths: Vec<&str> = page.split('`').filter(is_path).collect();
+    assert!(paths.len() > 20, "too few paths found");
+    for path in paths {
+        let exists = root().join(path).exists();
+        assert!(exists, "{path} does not exist");
     }
 }
 
 #[test]
-fn the_output_has_no_cyclic_dependencies() {
-    assert_acyclic(&graph(&imports(&root().join("src/output")), &[]));
-}
-
-#[test]
-fn the_checker_has_no_cyclic_dependencies() {
-    let imports = imports(&root().join("checker/src"));
-    let mut graph = graph(&imports, &[]);
-    graph.remove_node(COMPAT);
-    assert_acyclic(&graph);
-}
-
-#[test]
-fn only_its_folder_its_reader_and_their_rows_know_a_database() {
+fn only_its_folders_its_reader_and_their_rows_know_a_database() {
     let src = root().join("src");
-    let homes = ["databases/mongodb", "manifests/readers/mongodb.rs", COMPAT]
-        .map(|home| engine().join(home));
+    let homes = [
+        "drivers/mongodb",
+        "knowledge/databases/mongodb",
+        "knowledge/manifests/readers/mongodb.rs",
+    ]
+    .map(|home| src.join(home));
     let others = files(&src).into_iter().filter(|(path, _)| {
-        !homes.iter().any(|home| path.starts_with(home)) && !path.ends_with("tests.rs")
+        !homes.iter().any(|home| path.starts_with(home)) && !is_earlier_or_test(path)
     });
     // Examples in the help and citations may mention it. Code would name its module, its type or its name.
     let is_naming = |text: &str| {
@@ -216,7 +192,8 @@ fn only_its_folder_its_reader_and_their_rows_know_a_database() {
     naming.sort();
     assert_eq!(
         naming,
-        ["databases/mod.rs", "manifests/readers/mod.rs"].map(|table| engine().join(table))
+        ["drivers/lib.rs", "knowledge/databases/mod.rs", "knowledge/manifests/readers/mod.rs"]
+            .map(|table| src.join(table))
     );
 }
 
@@ -225,7 +202,7 @@ fn a_run_is_described_by_a_value() {
     let src = root().join("src");
     let writers = ["workloads/write.rs", "runs/store/workload_file.rs"];
     for (path, text) in files(&src) {
-        if path.starts_with(engine().join(COMPAT)) || path.ends_with("tests.rs") {
+        if is_earlier_or_test(&path) {
             continue;
         }
         let mut forbidden = vec!["leak(", ".setup()"];
@@ -286,13 +263,16 @@ fn sentences_are_told_from_other_texts() {
 #[test]
 fn no_decision_reads_a_sentence_of_quorate() {
     // Folders and files of these names read what an earlier release has stored, or are tests.
-    let earlier_or_tests = [COMPAT, "earlier", "earlier.rs", "matrix", "tests.rs"];
+    let earlier_or_tests = [COMPAT, "earlier", "earlier.rs", "matrix", "tests", "tests.rs"];
     // These read the words of databases and of other programs.
     let foreign = [
-        "src/engine/databases",
-        "src/engine/manifests",
-        "src/engine/support",
-        "src/engine/worlds/live",
+        "src/drivers",
+        "src/harness/support",
+        "src/knowledge/databases",
+        "src/knowledge/manifests",
+        "src/nodes/live",
+        "src/platform",
+        "src/runs/support",
     ];
     // These lie among them, but pass on Quorate's own errors.
     let own = ["manifests/mod.rs", "manifests/render/mod.rs", "own/model.rs"];
@@ -313,23 +293,24 @@ fn no_decision_reads_a_sentence_of_quorate() {
 
 #[test]
 fn protocols_perform_no_io() {
-    let src = engine();
-    let code = code(&src, "model/protocol");
+    let code = code(&root().join("src/harness"), "protocol");
     for word in ["std::net", "std::thread", "std::time", "std::fs", "tokio", "rand::", "::rng"] {
-        assert!(!code.contains(word), "src/engine/model/protocol names {word}");
+        assert!(!code.contains(word), "src/harness/protocol names {word}");
     }
 }
 
 #[test]
 fn a_fault_is_one_file_and_one_row() {
-    let src = engine();
-    let files = fs::read_dir(src.join("model/nemesis/faults")).expect("it is readable").count();
+    let src = root().join("src");
+    let files = fs::read_dir(src.join("harness/nemesis/faults")).expect("it is readable").count();
     assert_eq!(
         files - 1,
         FaultKind::every().count(),
-        "src/engine/model/nemesis/faults has files without a row"
+        "src/harness/nemesis/faults has files without a row"
     );
-    assert!(!code(&src, "worlds").contains("FaultKind"), "worlds know only actions");
+    for world in ["harness/scheduler", "harness/simulator", "harness/world", "nodes"] {
+        assert!(!code(&src, world).contains("FaultKind"), "{world} may only know actions");
+    }
 }
 
 /// The Rust and Markdown files in a folder, with their text.
@@ -399,7 +380,7 @@ fn only_maud_writes_markup() {
     // These insert the program's own style sheets and scripts, its diagrams, escaped JSON, and the XML declaration.
     let trusted = ["report/ci.rs", "report/frame.rs", "report/html/mod.rs", "serve/page.rs"];
     // These write the XML settings of Logback, Hadoop and Maven, which nobody views.
-    let settings = ["cassandra/live/node.rs", "common/live/hadoop.rs", "common/live/install.rs"];
+    let settings = ["cassandra/node.rs", "common/hadoop.rs", "common/live/install.rs"];
     let (mut found, mut writers) = (Vec::new(), 0);
     for (path, text) in files(&src) {
         let is_exempt = settings.iter().chain(&["tests.rs"]).any(|file| path.ends_with(file));
@@ -455,7 +436,7 @@ fn only_a_protocol_knows_its_own_settings() {
             let end = place.find(|c: char| !c.is_alphanumeric() && c != '_' && c != '.');
             let (used, rest) = place.split_at(end.unwrap_or(place.len()));
             let protocol = used.split('.').next().unwrap_or_default();
-            let own = engine().join("model/protocol").join(protocol);
+            let own = src.join("harness/protocol").join(protocol);
             let is_protocol = own.exists() || own.with_extension("rs").exists();
             if path.starts_with(&own) || path == own.with_extension("rs") {
                 known += 1;
@@ -476,7 +457,8 @@ const REPLACED: [&str; 8] =
 fn replaced_terms_are_not_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folders = ["src", "checker/src", "docs"].map(|part| files(&root.join(part)));
-    let sources = ["src", "src/engine", "checker/src"].map(|part| root.join(part).join(COMPAT));
+    let sources = ["src", "src/harness", "src/knowledge", "src/runs", "checker/src"]
+        .map(|part| root.join(part).join(COMPAT));
     let pages = ["docs/porting.md", "docs/reference/old-names.md"].map(|page| root.join(page));
     let homes = [&sources[..], &pages].concat();
     let (mut found, mut read) = (Vec::new(), 0);

@@ -5,6 +5,7 @@ pub mod feature;
 pub mod format;
 pub mod rng;
 pub mod sort;
+pub mod sorted;
 pub mod statistics;
 pub mod text;
 pub mod time;

@@ -7,6 +7,7 @@ pub(crate) use quorums::{QuorumSize, Quorums, Versions};
 pub(crate) use settings::{BySetting, NamedSettings, variable_of};
 pub use settings::{Chosen, in_words};
 
+use quorate_harness::support::sorted::SortedMap;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -77,7 +78,7 @@ pub enum ServerInterface {
 #[derive(Debug, Clone, PartialEq)]
 pub struct HttpApi {
     /// By the names of their fields.
-    pub templates: BTreeMap<&'static str, RequestTemplate>,
+    pub templates: SortedMap<&'static str, RequestTemplate>,
     pub headers: Vec<(String, String)>,
     /// The JSON pointer to the value in the response to a read; `None` if the body is the value.
     pub value: Option<String>,

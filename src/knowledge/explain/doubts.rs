@@ -1,8 +1,7 @@
 //! What the input leaves open, and the other clusters that it may therefore describe.
 
-use std::collections::BTreeSet;
-
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::wording::{counted, plural};
 
 use super::asked::as_nodes;
@@ -78,7 +77,7 @@ impl Deployment {
     }
 
     fn unknown_settings(&self, system: &'static System) -> Vec<Unknown> {
-        let (behaviour, mut seen, mut all) = (&system.behaviour, BTreeSet::new(), Vec::new());
+        let (behaviour, mut seen, mut all) = (&system.behaviour, SortedSet::new(), Vec::new());
         for dataset in &self.datasets {
             for (setting, value, is_default) in self.assumed_settings(dataset) {
                 let option = setting.option;
@@ -165,7 +164,7 @@ impl Deployment {
             Otherwise::Replicas if system.is_sized_in_nodes() => return self.with_other_size(),
             Otherwise::Replicas => self.with_other_factors(),
             Otherwise::Down(names) => changed(&|other| {
-                let names: BTreeSet<&String> = names.iter().collect();
+                let names: SortedSet<&String> = names.iter().collect();
                 for node in &mut other.topology.nodes {
                     node.is_down |= names.contains(&node.name);
                 }

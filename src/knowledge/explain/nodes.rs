@@ -1,5 +1,9 @@
 //! The nodes of a deployment, from options.
 
+use std::collections::BTreeSet;
+
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
+
 use super::Options;
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Source, Unknown};
 use crate::databases::settings::table::Size;
@@ -308,7 +312,7 @@ impl Options {
         if topology.nodes.iter().any(|node| !node.rack.is_empty()) {
             return Err("--racks: the nodes already have racks; expected one of the two".to_owned());
         }
-        let mut turns = std::collections::BTreeMap::new();
+        let mut turns = SortedMap::new();
         for node in &mut topology.nodes {
             let turn: &mut usize =
                 turns.entry((node.region.clone(), node.is_member())).or_default();
@@ -373,7 +377,7 @@ impl Deployment {
     /// Members on one host fail together. Racks say more, so hosts only count if there are none.
     fn count_hosts_as_racks(&mut self) {
         let Self { topology, knowledge, notes, .. } = self;
-        let hosts: std::collections::BTreeSet<&String> = knowledge.hosts.values().collect();
+        let hosts: SortedSet<&String> = knowledge.hosts.values().collect();
         if hosts.len() == knowledge.hosts.len()
             || topology.nodes.iter().any(|it| !it.rack.is_empty())
         {
@@ -420,8 +424,7 @@ fn replace_stand_ins(topology: &mut Topology, knowledge: &mut Knowledge, known: 
 /// Gives each node without a rack its own, if others in its region have one. Returns a note on that.
 fn add_unknown_racks(topology: &mut Topology) -> Option<String> {
     let with_racks = topology.nodes.iter().filter(|node| !node.rack.is_empty());
-    let regions: std::collections::BTreeSet<String> =
-        with_racks.map(|node| node.region.clone()).collect();
+    let regions: BTreeSet<String> = with_racks.map(|node| node.region.clone()).collect();
     let mut names = Vec::new();
     for node in topology
         .nodes

@@ -1,6 +1,7 @@
 //! What the risks of Kubernetes mean for a dataset. Each is judged by the system's own rule, with its nodes taken away.
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::wording::counted;
 
 use super::{Question, Requirement, Requirements, Severity, Weakness, operations};
@@ -106,7 +107,7 @@ impl Deployment {
                 layout.service(self.clients_in(question), &is_down)
             })?;
             // Pods of different kinds may always share a machine. That is no further weakness if one alone stops the dataset.
-            let kinds: std::collections::BTreeSet<_> =
+            let kinds: SortedSet<_> =
                 nodes.iter().filter(|node| is_hit(node)).map(|node| &node.roles).collect();
             let is_told = spare == 0 && kinds.len() == risk.nodes.len();
             let stops = (now.reads && !left.reads, now.writes && !left.writes);

@@ -1,6 +1,8 @@
 //! What holds for all datasets of a deployment. Equal ones are grouped, and the worst come first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use quorate_harness::support::sorted::SortedMap;
 
 use super::platform::Exposure;
 use super::{Answer, Guarantee, Question, Weakness};
@@ -70,8 +72,8 @@ impl Review {
 #[derive(Default)]
 struct Reviewer {
     /// By the settings, since thousands of topics have only a few.
-    known: BTreeMap<String, (Guarantee, Remedies)>,
-    groups: BTreeMap<(String, Vec<Option<usize>>, bool), Group>,
+    known: SortedMap<String, (Guarantee, Remedies)>,
+    groups: SortedMap<(String, Vec<Option<usize>>, bool), Group>,
     notes: Vec<String>,
     /// Whether to look for stronger settings, which takes most of the time.
     has_remedies: bool,

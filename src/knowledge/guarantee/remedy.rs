@@ -1,11 +1,10 @@
 //! Searches for the changes that make a runbook safe. Each candidate is read and analysed like the runbook itself.
 
-use std::collections::BTreeMap;
-
 use quorate_harness::nemesis::{Change, StoreEvent};
 use quorate_harness::promise::Condition;
 use quorate_harness::runbook::analysis::{Blame, Breach, Found, Harm};
 use quorate_harness::runbook::{Runbook, Step};
+use quorate_harness::support::sorted::SortedMap;
 
 use super::events::Events;
 
@@ -28,7 +27,7 @@ struct Edit {
 
 /// By the line of the original text.
 #[derive(Debug, Clone, Default)]
-struct Edits(BTreeMap<usize, Edit>);
+struct Edits(SortedMap<usize, Edit>);
 
 impl Edit {
     fn new(before: &[&str], instead: Option<&str>, after: &[&str]) -> Self {

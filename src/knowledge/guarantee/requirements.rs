@@ -1,10 +1,10 @@
 //! What a user requires, and the one function that holds a guarantee against it.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use quorate_checker::Consistency as Model;
 use quorate_harness::promise::Condition;
+use quorate_harness::support::sorted::SortedMap;
 use serde::Serialize;
 
 use super::{Answer, Cause, Consistency, Failure, Guaranteed};
@@ -140,7 +140,7 @@ impl Requirements {
             Failure::Nodes(count) => *count <= self.failures.into(),
             Failure::Zone(domain) => self.zones.contains(domain),
         };
-        let mut missed = BTreeMap::new();
+        let mut missed = SortedMap::new();
         for (failure, cause) in guaranteed.availability.iter().filter(must_survive) {
             let requirement = match failure {
                 Failure::Assumed | Failure::Nodes(_) => Requirement::Failures,

@@ -35,6 +35,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 
 use self::applications::Application;
 use self::pods::Pods;
@@ -515,7 +516,7 @@ fn add_clients(
         let own: Vec<usize> = (0..clusters.len())
             .filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own))
             .collect();
-        let mut by_cluster = BTreeMap::<usize, Vec<&(String, Tree)>>::new();
+        let mut by_cluster = SortedMap::<usize, Vec<&(String, Tree)>>::new();
         for setting in
             clients.iter().filter(|(name, value)| settings::is_of_client(manifests, name, value))
         {
@@ -568,7 +569,7 @@ fn add_clients(
             }
         }
         let real: Vec<_> = places.iter().filter(|(place, _)| !clusters[*place].is_single).collect();
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (_, line) in code.iter().filter(|(words, _)| *words == manifests.words) {
             for (place, _) in closest(line, real.iter().copied(), |(_, it)| it) {
                 let Ok(deployment) = &mut clusters[*place].deployment else { continue };

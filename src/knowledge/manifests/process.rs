@@ -1,5 +1,7 @@
 //! A container with all its instances, as a Compose file or a resource of Kubernetes describes it.
 
+use quorate_harness::support::sorted::SortedMap;
+
 use super::pods::Pods;
 use super::storage::Mount;
 use super::tree::{Tree, last};
@@ -213,7 +215,7 @@ pub(crate) fn grouped<'a>(
     processes: impl IntoIterator<Item = &'a Process>,
     key: impl Fn(&Process) -> String,
 ) -> Vec<Vec<&'a Process>> {
-    let mut groups = std::collections::BTreeMap::<_, Vec<&Process>>::new();
+    let mut groups = SortedMap::<_, Vec<&Process>>::new();
     for process in processes {
         groups.entry((&process.scope, key(process))).or_default().push(process);
     }

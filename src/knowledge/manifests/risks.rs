@@ -1,8 +1,9 @@
 //! Which pods of a cluster Kubernetes may take away together, with one machine, one zone, one drain or one update.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 
 use super::pods::{HOST, Pods, REGION, Rule, Spread, ZONE, standard};
 use super::process::Process;
@@ -183,7 +184,7 @@ impl<'a> Scheduler<'a> {
 
     /// Budgets do not know of each other, so each may be used up at the same time.
     fn evictions(self) -> Option<Vec<Risk>> {
-        let mut totals = BTreeMap::<_, (Vec<usize>, usize)>::new();
+        let mut totals = SortedMap::<_, (Vec<usize>, usize)>::new();
         for (group, budget) in self.groups.iter().map(|it| it.budget.as_ref()).enumerate() {
             let total = totals.entry(budget.map(|it| &it.name)).or_default();
             total.0.push(group);
@@ -197,7 +198,7 @@ impl<'a> Scheduler<'a> {
 
     /// The zone of each pod, by its name; `None` unless the rules decide that for all groups.
     fn zones(self) -> Option<BTreeMap<String, String>> {
-        let named: BTreeSet<&String> =
+        let named: SortedSet<&String> =
             self.groups.iter().filter_map(|it| it.pins.get(ZONE)).flat_map(|it| &it.0).collect();
         let mut placed = Vec::<(usize, &String, String)>::new();
         for (group, pods) in self.groups.iter().enumerate() {
@@ -402,6 +403,8 @@ fn add_placement(deployment: &mut Deployment, mut groups: Vec<Pods>) -> Option<(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::super::yaml::documents;
     use super::*;
 

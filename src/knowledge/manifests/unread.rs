@@ -1,8 +1,7 @@
 //! What may describe a cluster, but is not read. A repository with such a file cannot pass.
 
-use std::collections::BTreeMap;
-
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 
 use super::Cluster;
 use super::process::{Process, grouped};
@@ -40,7 +39,7 @@ pub(super) fn all(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
     ]
     .concat();
     let has_cluster = found.iter().any(|it| !it.is_single);
-    let documents: BTreeMap<&str, &Tree> =
+    let documents: SortedMap<&str, &Tree> =
         repository.documents.iter().map(|it| (&*it.path, it)).collect();
     for (path, text) in repository
         .candidates()
@@ -175,7 +174,7 @@ fn once<K: Ord>(
     repository: &Repository,
     parts: impl IntoIterator<Item = (K, Cluster)>,
 ) -> Vec<Cluster> {
-    let mut all = BTreeMap::<K, Cluster>::new();
+    let mut all = SortedMap::<K, Cluster>::new();
     for (key, part) in parts {
         repository.mark_path(&part.path);
         all.entry(key)

@@ -1,10 +1,10 @@
 //! The fields of the table `system` that make up a [`ClusterSpec`].
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use quorate_harness::protocol::Configuration;
 use quorate_harness::quorum::Zone;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::toml_text::TomlText as _;
 use quorate_harness::support::wording::list;
 
@@ -294,7 +294,7 @@ pub(super) fn read_nodes(
 
 /// Makes the regions of the nodes the data centres of a configuration, if there are several.
 pub(super) fn add_regions(spec: &ClusterSpec, config: &mut Configuration) {
-    let mut regions: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut regions: SortedMap<&str, Vec<usize>> = SortedMap::new();
     for (place, node) in spec.nodes.iter().enumerate() {
         regions.entry(&node.region).or_default().push(place);
     }

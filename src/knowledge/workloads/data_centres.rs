@@ -1,11 +1,10 @@
 //! Data centres, consistency levels, and the latency between data centres.
 
-use std::collections::BTreeMap;
-
 use quorate_harness::latency::Latency;
 use quorate_harness::protocol::{Configuration, Contact, Level, Levels, NodeId, Protocol};
 use quorate_harness::quorum::{NodeSet, Zone};
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::MILLISECOND;
 use quorate_harness::support::wording::list;
 
@@ -17,7 +16,7 @@ use super::resolve::one_of;
 const BETWEEN: Latency = Latency::Uniform(9 * MILLISECOND, 11 * MILLISECOND);
 
 /// The nodes of each data centre, by name.
-type Raw = BTreeMap<String, Nodes>;
+type Raw = SortedMap<String, Nodes>;
 
 /// All nodes of the data centres, as names or a number; `None` if there are no data centres.
 pub(super) fn nodes(file: &File) -> Result<Option<Field<Nodes>>, WorkloadError> {

@@ -1,6 +1,5 @@
 //! A workload file as parsed: every field is optional, and knows its place in the file.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -10,6 +9,7 @@ use quorate_harness::latency::Latency;
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::protocol::{Durability, Protocol, in_plain_words, typed};
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, exact_duration, parse_duration};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, Deserializer, Error as _};
@@ -26,7 +26,7 @@ use crate::databases::settings::{DatabaseConfig, Model};
 pub struct File {
     pub(super) source: Source,
     /// All fields by name, such as `clients.count`, except those of `nemesis`.
-    pub(super) fields: BTreeMap<String, Field<toml::Value>>,
+    pub(super) fields: SortedMap<String, Field<toml::Value>>,
     pub(super) nemesis: Vec<RawFault>,
     links: Vec<RawLink>,
     /// The configuration of a real system that the cluster models, if any.
@@ -118,7 +118,7 @@ impl File {
             ("runbook", runbook),
         ];
         let head = head.into_iter().filter_map(|(name, field)| Some((name.to_owned(), field?)));
-        let mut fields: BTreeMap<_, _> = head.collect();
+        let mut fields: SortedMap<_, _> = head.collect();
         for (table, content) in tables {
             let known = fields_of(table);
             for (given, field) in content {
@@ -593,7 +593,7 @@ impl Source {
 }
 
 /// A table of a workload file: its fields by name.
-type Table = BTreeMap<String, Field<toml::Value>>;
+type Table = SortedMap<String, Field<toml::Value>>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -681,7 +681,7 @@ pub(super) struct RawLink {
 pub(super) struct RawFault {
     pub(super) fault: Field<String>,
     /// The other fields, which depend on the fault.
-    pub(super) fields: BTreeMap<String, Field<toml::Value>>,
+    pub(super) fields: SortedMap<String, Field<toml::Value>>,
 }
 
 impl RawFault {
@@ -692,7 +692,7 @@ impl RawFault {
             let flag = Field { value: true.into(), place: place() };
             (FaultKind::CRASH.name.to_owned(), [("lose_unsynced".to_owned(), flag)].into())
         } else {
-            (name, BTreeMap::new())
+            (name, SortedMap::new())
         };
         Self { fault: Field { value, place: place() }, fields }
     }
@@ -700,7 +700,7 @@ impl RawFault {
 
 impl<'de> Deserialize<'de> for RawFault {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut fields = BTreeMap::<String, Field<toml::Value>>::deserialize(deserializer)?;
+        let mut fields = SortedMap::<String, Field<toml::Value>>::deserialize(deserializer)?;
         let fault = fields.remove("fault").ok_or_else(|| D::Error::missing_field("fault"))?;
         let value = fault.value.try_into().map_err(D::Error::custom)?;
         Ok(Self { fault: Field { value, place: fault.place }, fields })

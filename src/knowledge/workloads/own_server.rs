@@ -7,6 +7,7 @@ mod unused;
 
 pub use unused::unused_settings;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_harness::nemesis::{Cause, FaultKind, Moment, Trigger};
@@ -281,7 +282,7 @@ fn command(file: &File, name: &str, settings: &NamedSettings) -> Resolved<Option
 }
 
 fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
-    let (mut all, mut table) = (std::collections::BTreeMap::new(), toml::Table::new());
+    let (mut all, mut table) = (BTreeMap::new(), toml::Table::new());
     let settings = settings::declared(file)?;
     for name in commands() {
         all.extend(command(file, name, &settings)?.map(|command| (name, command)));

@@ -1,6 +1,5 @@
 //! Resolves a parsed workload: fills in defaults and rejects invalid settings, with the line or option at fault.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate_harness::client::Action;
@@ -16,6 +15,7 @@ use quorate_harness::protocol::{
 use quorate_harness::quorum::Rule;
 use quorate_harness::scheduler::{Script, ScriptError};
 use quorate_harness::simulator::{NetworkSettings, SimSettings};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use quorate_harness::support::wording::list;
 use quorate_harness::world::Bandwidth;
@@ -416,7 +416,7 @@ fn node_names(file: &File) -> Resolved<Option<Vec<String>>> {
             numbered(count)
         }
         Some(Field { value: Nodes::Names(names), place }) => {
-            let mut seen = BTreeSet::new();
+            let mut seen = SortedSet::new();
             if let Some(twice) = names.iter().find(|name| !seen.insert(name.as_str())) {
                 let problem = format!("node \"{twice}\" is duplicated; expected different names");
                 return Err(source.error(place, "cluster.nodes", problem));

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_harness::client::Version;
 use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::toml_text::TomlText as _;
 
@@ -207,7 +208,7 @@ impl File {
         if !self.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE)) {
             let fault =
                 Field { value: FaultKind::UPGRADE.name.to_owned(), place: Place::Option(OPTION) };
-            self.nemesis.push(RawFault { fault, fields: BTreeMap::new() });
+            self.nemesis.push(RawFault { fault, fields: SortedMap::new() });
         }
     }
 

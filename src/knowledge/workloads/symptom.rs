@@ -6,6 +6,7 @@ use std::fmt;
 
 use quorate_checker::Anomaly;
 use quorate_harness::names;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::counted;
 use serde::Serialize;
 
@@ -51,7 +52,7 @@ names! {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Symptoms {
     #[serde(flatten)]
-    counts: BTreeMap<Symptom, u64>,
+    counts: SortedMap<Symptom, u64>,
     /// Programs match `Symptom` exhaustively, so this one has no variant.
     #[serde(rename = "zombie-read", skip_serializing_if = "quorate_harness::world::is_zero")]
     pub zombie_reads: u64,

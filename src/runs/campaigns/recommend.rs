@@ -4,13 +4,13 @@
 //! staleness, and test the guarantee under faults.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use quorate_checker::Anomaly;
 use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_harness::promise::{Condition, Hazards, Promise, Survived};
 use quorate_harness::protocol::{Configuration, Durability};
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::updated;
@@ -145,7 +145,7 @@ pub fn candidates_of(
         tried.push(behaviour);
         let Ok(answer) = deployment.answer(dataset, &choice, question) else { continue };
         let unmet = requirements.unmet(&answer).into_iter();
-        let missed: BTreeSet<Missed> = unmet.map(|unmet| unmet.requirement.into()).collect();
+        let missed: SortedSet<Missed> = unmet.map(|unmet| unmet.requirement.into()).collect();
         // When replicas sync is a detail, unless the guarantee depends on it.
         let config = Configuration { durability: Durability::SyncBeforeAck, ..config };
         let result = (config, answer.guarantee.promise.condition, missed.clone());

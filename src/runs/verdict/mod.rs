@@ -16,6 +16,7 @@ use quorate_harness::protocol::{Object, Setting};
 use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::statistics::quantile;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{Failovers, Traffic};
@@ -102,7 +103,7 @@ pub struct VerdictFile {
     #[doc(hidden)]
     pub traffic: BTreeMap<String, u64>,
     #[doc(hidden)]
-    pub timing: BTreeMap<String, Quantiles>,
+    pub timing: SortedMap<String, Quantiles>,
     interrupted: bool,
 }
 
@@ -179,7 +180,7 @@ pub struct ConditionResult {
     verdict: Verdict,
     /// The number of keys by verdict; `None` for isolation levels.
     #[serde(skip_serializing_if = "Option::is_none")]
-    keys: Option<BTreeMap<Verdict, u64>>,
+    keys: Option<SortedMap<Verdict, u64>>,
     why: Option<String>,
     story: Option<Vec<String>>,
     timeline: Option<String>,
@@ -194,7 +195,7 @@ pub struct StalenessResult {
     pub stale: u64,
     versions_behind: Spread,
     /// From `least` to `most`.
-    k_atomicity: Option<BTreeMap<String, u32>>,
+    k_atomicity: Option<SortedMap<String, u32>>,
     #[doc(hidden)]
     pub age_ns: Option<Spread>,
     delta_ns: Option<Nanos>,

@@ -24,8 +24,7 @@ fn comments(code: &str, mark: &str) -> String {
 }
 
 fn effect(kind: &FaultKind) -> String {
-    let code =
-        source(&format!("src/harness/nemesis/faults/{}.rs", kind.name.replace('-', "_")));
+    let code = source(&format!("src/harness/nemesis/faults/{}.rs", kind.name.replace('-', "_")));
     let text = comments(&code, "//! ");
     if !ONLY_NAMED.contains(&kind.name) {
         return text;

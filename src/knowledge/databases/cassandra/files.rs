@@ -1,6 +1,6 @@
 //! Cassandra: `nodetool status`, keyspaces in CQL, and `cassandra.yaml`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 
 use super::cql::{self, Keyspace, Schema};
 use super::logins;
@@ -64,7 +64,7 @@ fn with_status(
     let elsewhere = elsewhere.map(|(name, _)| name.as_str());
     let elsewhere = elsewhere.filter(|name| !centres.is_empty() && !centres.contains_key(name));
     let text = "Keyspaces have replicas in data centres without nodes";
-    note_on(notes, text, elsewhere.collect::<BTreeSet<_>>());
+    note_on(notes, text, elsewhere.collect::<SortedSet<_>>());
     if centres.is_empty() {
         notes.push("Without `nodetool status`, each replica gets one node.".to_owned());
         knowledge.settled_by(&[Knowledge::STATE], "add `nodetool status`");
@@ -113,7 +113,7 @@ fn with_status(
 fn add_variants(
     deployment: &mut Deployment,
     schema: &Schema<'_>,
-    centres: &BTreeMap<&str, usize>,
+    centres: &SortedMap<&str, usize>,
 ) -> Result<(), String> {
     for (name, keyspace) in &schema.variants {
         let first = deployment.datasets.iter().find(|it| it.name == *name);
@@ -184,15 +184,12 @@ fn add_settings(
     schema: &Schema<'_>,
     files: &[File<'_>],
 ) -> Result<(), String> {
-    let mut unrepaired: BTreeMap<&str, Line<'_>> =
+    let mut unrepaired: SortedMap<&str, Line<'_>> =
         schema.unrepaired.iter().map(|((keyspace, _), line)| (keyspace.as_str(), *line)).collect();
     let sync = commitlog_sync(files, &mut deployment.notes)?;
     let window = hint_window(files);
     for dataset in &mut deployment.datasets {
-        let tables = schema
-            .graces
-            .range((dataset.name.clone(), String::new())..)
-            .take_while(|((keyspace, _), _)| *keyspace == dataset.name);
+        let tables = schema.graces.iter().filter(|((keyspace, _), _)| *keyspace == dataset.name);
         // The vendor's own tables have short graces, and know what they do.
         match tables
             .map(|(_, grace)| *grace)
@@ -247,7 +244,7 @@ fn add_settings(
 fn dataset(
     name: &str,
     keyspace: &Keyspace<'_>,
-    centres: &BTreeMap<&str, usize>,
+    centres: &SortedMap<&str, usize>,
 ) -> Result<Option<Dataset>, String> {
     let line = keyspace.line;
     if keyspace.replication.is_empty() {
@@ -309,7 +306,7 @@ fn dataset(
 }
 
 /// Up to three in each data centre.
-fn usual_replicas(centres: &BTreeMap<&str, usize>) -> Result<Replication, String> {
+fn usual_replicas(centres: &SortedMap<&str, usize>) -> Result<Replication, String> {
     let counts = centres.iter().map(|(name, nodes)| ((*name).to_owned(), (*nodes).min(3) as u16));
     Replication::in_centres(counts.collect()).map_err(|error| error.to_string())
 }
@@ -342,7 +339,7 @@ fn commitlog_sync<'a>(
     notes: &mut Vec<String>,
 ) -> Result<Option<(&'static str, Line<'a>)>, String> {
     const MODES: [&str; 3] = ["periodic", "group", "batch"];
-    let mut modes = BTreeMap::new();
+    let mut modes = SortedMap::new();
     for line in files.iter().flat_map(|file| file.lines()) {
         if let Some(value) = line.text.strip_prefix("commitlog_sync:") {
             let value = value.split('#').next().unwrap_or_default().trim();

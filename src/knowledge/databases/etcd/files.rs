@@ -1,8 +1,7 @@
 //! etcd: `etcdctl member list`, with what else `etcdctl` prints about the members. Each may be simple, a table, or JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use serde_json::Value;
 
 use super::health::{self, LAG_MAX, Report, address, alarm, cells};
@@ -40,7 +39,7 @@ struct Member<'a> {
 #[derive(Default)]
 struct Output<'a> {
     /// The members by their IDs.
-    members: BTreeMap<u64, Member<'a>>,
+    members: SortedMap<u64, Member<'a>>,
     reports: Vec<Report<'a>>,
     alarms: Vec<Impairment>,
     /// A line in which `etcdctl` says that some endpoint has failed.
@@ -91,7 +90,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         unstarted.map(|(id, _)| format!("{id:x}")),
     );
     // A member has no name before it starts, and nothing keeps two from having the same.
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     for (id, Member { node, peers, .. }) in &mut output.members {
         if node.name.is_empty() || !names.insert(node.name.clone()) {
             node.name = format!("{id:x}");
@@ -273,7 +272,7 @@ impl<'a> Output<'a> {
     fn apply_reports(&mut self, notes: &mut Vec<String>) -> Result<Vec<Impairment>, String> {
         let statuses = || self.reports.iter().filter_map(|report| report.status);
         let leader = statuses().filter(|status| status.is_leader).max_by_key(|status| status.term);
-        let (mut impairments, mut lagging) = (self.alarms.clone(), BTreeSet::new());
+        let (mut impairments, mut lagging) = (self.alarms.clone(), SortedSet::new());
         for report in &self.reports {
             impairments.extend(report.alarm.clone());
             let id = self.subject(report);

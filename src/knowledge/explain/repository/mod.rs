@@ -11,6 +11,7 @@ mod findings;
 mod fixes;
 mod key;
 
+use quorate_harness::support::sorted::SortedSet;
 use rayon::prelude::*;
 use serde::Serialize;
 
@@ -227,7 +228,7 @@ impl Report {
         });
         self.skipped.sort();
         self.skipped.dedup();
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = SortedSet::new();
         self.notes.retain(|note| seen.insert(note.clone()));
         let paths =
             self.findings.iter_mut().flat_map(|it| it.deployed_by.iter_mut().chain([&mut it.path]));

@@ -6,6 +6,7 @@ mod strimzi;
 mod terraform;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 
 use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
 use crate::databases::kafka::internal;
@@ -225,9 +226,9 @@ impl Kafka<'_> {
             settings: Vec::new(),
         };
         deployment.datasets.clear();
-        let mut counts = std::collections::BTreeMap::<&String, usize>::new();
+        let mut counts = SortedMap::<&String, usize>::new();
         self.topics.iter().for_each(|topic| *counts.entry(&topic.name).or_default() += 1);
-        let mut seen = std::collections::BTreeMap::<_, usize>::new();
+        let mut seen = SortedMap::<_, usize>::new();
         for topic in self.topics {
             // Files for different environments may each declare it, and findings are told apart by name.
             let (is_twice, path) = (counts[&topic.name] > 1, &topic.replicas.path);

@@ -1,5 +1,7 @@
 //! MongoDB in a repository: containers, the script that initiates their set, and connection strings.
 
+use std::collections::BTreeMap;
+
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::files::is_unrecognised;
 use crate::manifests::applications::Application;
@@ -449,7 +451,7 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
     };
     let mut set = set?;
     (set.knowledge.source, set.knowledge.hosts) =
-        (crate::cluster::Source::Configuration, std::collections::BTreeMap::new());
+        (crate::cluster::Source::Configuration, BTreeMap::new());
     // The names of the containers are those that the risks of pods and the user's options have.
     let mut free: Vec<(&Process, &String)> =
         servers.iter().flat_map(|it| it.instances.iter().map(move |name| (*it, name))).collect();

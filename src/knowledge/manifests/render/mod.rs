@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 
 use self::files::Files;
 use self::helm::{CHART, Release, Unrendered};
@@ -72,7 +73,7 @@ struct Renderer<'a> {
     /// The files of the releases whose templates fail.
     with_failing_templates: BTreeSet<String>,
     /// The folders that Argo CD has deployed, each with a hash of its changes.
-    applied: BTreeSet<(String, u64)>,
+    applied: SortedSet<(String, u64)>,
     out: Rendered,
 }
 
@@ -110,7 +111,7 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
         deployers: 0,
         with_defaults: BTreeSet::new(),
         with_failing_templates: BTreeSet::new(),
-        applied: BTreeSet::new(),
+        applied: SortedSet::new(),
         out: Rendered::default(),
     };
     let named = |names: &'static [&str]| {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use hyper::header::{HeaderName, HeaderValue};
 use hyper::{Method, Uri};
 use quorate_harness::protocol::Object;
+use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 
 use super::wrong;
@@ -64,7 +65,7 @@ pub(super) fn api(file: &File, settings: &NamedSettings) -> Resolved<HttpApi> {
 fn templates(
     raw: &Raw,
     settings: &[(&str, String)],
-) -> Result<BTreeMap<&'static str, RequestTemplate>, String> {
+) -> Result<SortedMap<&'static str, RequestTemplate>, String> {
     const KEY: &[&str] = &["KEY"];
     const BOTH: &[&str] = &["KEY", "VALUE"];
     let mut all = vec![

@@ -5,10 +5,10 @@ mod chart;
 mod page;
 mod regressions;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::toml_text::TomlText as _;
 use quorate_harness::support::{escape, wording};
 use quorate_knowledge::workloads::Caveats;
@@ -33,7 +33,7 @@ const COUNTEREXAMPLES_MAX: usize = 10;
 /// A night, with what reproduces its findings.
 pub struct NightReport<'a> {
     pub night: &'a Night,
-    pub saved: &'a BTreeMap<String, Saved>,
+    pub saved: &'a SortedMap<String, Saved>,
     /// The folder in which they are saved.
     pub folder: &'a Path,
 }

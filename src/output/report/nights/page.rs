@@ -294,6 +294,7 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::support::sorted::SortedMap;
     use serde_json::json;
 
     use super::*;
@@ -318,7 +319,7 @@ mod tests {
     #[test]
     fn an_allowed_anomaly_marks_its_night() {
         let mut trend =
-            Trend { nights: vec![night(1, None), night(2, None)], saved: BTreeMap::new() };
+            Trend { nights: vec![night(1, None), night(2, None)], saved: SortedMap::new() };
         trend.nights[0].allowed.insert("w.stale-read".to_owned(), 3);
         let page = trend_page(&trend, &|_| None);
         assert_eq!(page.matches("<path class=\"allowed\"").count(), 1, "{page}");

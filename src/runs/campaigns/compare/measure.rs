@@ -1,9 +1,10 @@
 //! The measurements of a configuration over many runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 use quorate_checker::{Anomaly, Assessment, Tolerance};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::statistics::{Estimate, TimeHistogram, weighted_mean};
 use quorate_harness::support::time::Nanos;
 
@@ -259,7 +260,7 @@ pub struct Measurements {
     /// The worst judgement of all runs.
     pub judgement: Option<Judgement>,
     /// The anomalies found.
-    pub anomalies: BTreeSet<Anomaly>,
+    pub anomalies: SortedSet<Anomaly>,
     /// The assessment of the guarantee in each run.
     assessments: Vec<Assessment>,
     /// For each run in which operations piled up, why.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Assessment, Cancel, Function, Op, Outcome};
 use quorate_harness::generator::Arrivals;
 use quorate_harness::protocol::{NodeId, Object};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_knowledge::workloads::RunSpec;
@@ -142,7 +143,7 @@ impl Sample {
         let zones =
             zones.map(|zone| Group::of(served, &reads, |node| zone.nodes.contains(node.into())));
         let is_behind = is_behind(trial.scenario, served, load);
-        let mut errors = BTreeMap::new();
+        let mut errors = SortedMap::new();
         for one in served {
             match one.ended {
                 Ended::Failed(error) => *errors.entry(error).or_default() += 1,

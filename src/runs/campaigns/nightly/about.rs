@@ -1,12 +1,13 @@
 //! When a campaign ran, and what it tested: `about.json` in its store.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
 use quorate_harness::support::format::Format;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::Caveats;
 use serde::{Deserialize, Serialize};
 
@@ -38,10 +39,10 @@ pub struct About {
     pub(super) stores: BTreeSet<String>,
     /// By workload. A stored workload does not say which database it simulates, or what its cluster has reported.
     #[serde(default)]
-    pub caveats: BTreeMap<String, Caveats>,
+    pub caveats: SortedMap<String, Caveats>,
     /// By workload, for the same reason. A summary has each profile with its workload instead.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub profiles: BTreeMap<String, Profile>,
+    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
+    pub profiles: SortedMap<String, Profile>,
 }
 
 impl About {
@@ -79,8 +80,8 @@ impl About {
             quorate,
             seconds: 0.0,
             stores: BTreeSet::from([identity[..12].to_owned()]),
-            caveats: BTreeMap::new(),
-            profiles: BTreeMap::new(),
+            caveats: SortedMap::new(),
+            profiles: SortedMap::new(),
         })
     }
 

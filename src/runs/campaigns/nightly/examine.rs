@@ -3,7 +3,7 @@
 //! Runs have different faults, so the faults that a bug needs are the fewest with which it was seen. Failures that have
 //! these and more are attributed to the same bug.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -14,6 +14,7 @@ use quorate_harness::promise::{Hazards, promise};
 use quorate_harness::scheduler::{Script, ScriptLine};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::workloads::{File, RunSpec, slug};
 use serde::{Deserialize, Serialize};
@@ -131,7 +132,7 @@ impl Observed {
 
 /// The failures of a campaign by signature. The result does not depend on the order of its rows.
 pub(super) fn examine(campaign: &Campaign, effort: Effort) -> Result<Vec<Observed>> {
-    let mut groups: BTreeMap<(usize, &str), Vec<&AssessedRow>> = BTreeMap::new();
+    let mut groups: SortedMap<(usize, &str), Vec<&AssessedRow>> = SortedMap::new();
     for row in &campaign.failed {
         for anomaly in row.failures(&campaign.workloads[row.workload]) {
             groups.entry((row.workload, anomaly)).or_default().push(row);
@@ -410,7 +411,7 @@ mod tests {
                 let signature = signature("lost-write", needs);
                 add(&mut found, Observed::of_signature(signature, Seed(seed)));
             }
-            let found: BTreeMap<_, _> =
+            let found: SortedMap<_, _> =
                 found.iter().map(|it| (it.signature.id(), it.failures.len())).collect();
             let expected =
                 [("a-b.lost-write.after-clock-skew+wipe", 1), ("a-b.lost-write.after-crash", 3)];

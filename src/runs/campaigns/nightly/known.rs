@@ -1,17 +1,17 @@
 //! The user's file of known findings, which do not fail a campaign.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use quorate_harness::protocol::in_plain_words;
+use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 use toml::Spanned;
 use toml::value::Datetime;
 
 /// The known findings by identifier.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Known(pub(super) BTreeMap<String, Entry>);
+pub struct Known(pub(super) SortedMap<String, Entry>);
 
 /// Why a finding is accepted, and within which limits.
 #[derive(Debug, Clone, PartialEq)]

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Error, Result};
 use quorate_checker::Cancel;
 use quorate_harness::support::format::Format;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::RunSpec;
 use serde::{Deserialize, Serialize};
 
@@ -56,7 +57,7 @@ pub struct Memory {
     /// Whether a change for the worse fails the night.
     pub fails_if_worse: bool,
     /// By identifier, the faults of each saved finding that has a runbook. Earlier releases did not name them.
-    pub faults_of_runbooks: BTreeMap<String, BTreeSet<String>>,
+    pub faults_of_runbooks: SortedMap<String, BTreeSet<String>>,
 }
 
 /// The summary of a campaign.
@@ -112,7 +113,7 @@ pub struct OfWorkload {
     pub profile: Option<Profile>,
     pub(super) quorums: Option<MeasuredQuorums>,
     #[serde(default)]
-    pub impact: BTreeMap<Metric, Distribution>,
+    pub impact: SortedMap<Metric, Distribution>,
     /// When its last night before this one started.
     pub previous_night: Option<String>,
 }
@@ -302,7 +303,7 @@ impl Night {
             headline: headline.clone(),
             profile: None,
             quorums: None,
-            impact: BTreeMap::new(),
+            impact: SortedMap::new(),
             previous_night: None,
         };
         Ok(Self {

@@ -6,6 +6,7 @@ use quorate_checker::{Anomaly, Isolation};
 use quorate_harness::generator::{Mix, Pace};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::{Object, Setting};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
 use quorate_knowledge::databases::settings::PLAIN_QUORUMS;
 use quorate_knowledge::guarantee::Consistency;
@@ -46,8 +47,8 @@ pub struct Profile {
     /// The kinds of faults that its options ask for, and that the machine can inject.
     pub(super) faults: BTreeSet<String>,
     /// The kinds that its campaign draws or leaves out by itself.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    unnamed_faults: BTreeMap<String, UnderFault>,
+    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
+    unnamed_faults: SortedMap<String, UnderFault>,
     /// The kinds that the user has named, and that the machine cannot inject.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
@@ -100,7 +101,7 @@ impl Profile {
             DurabilityPromise::Unstated => None,
         };
         let Consistency { condition, needs_clocks, .. } = strongest.guaranteed().consistency;
-        let mut under_faults = BTreeMap::new();
+        let mut under_faults = SortedMap::new();
         for (kind, fault) in unnamed_faults(workload) {
             let under_fault = UnderFault {
                 is_drawn: fault.is_drawn,

@@ -1,12 +1,13 @@
 //! A saved finding: a workload file that reproduces it, with a table `finding`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use quorate_harness::support::format::NewerVersion;
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::{Expectation, File, RunSpec};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -151,7 +152,7 @@ impl Saved {
     }
 
     /// By identifier, the faults of the findings in a folder that have a runbook. Their regression tests report any damage.
-    pub(super) fn faults_of_runbooks(dir: &Path) -> Result<BTreeMap<String, BTreeSet<String>>> {
+    pub(super) fn faults_of_runbooks(dir: &Path) -> Result<SortedMap<String, BTreeSet<String>>> {
         let faults = |path: &std::path::PathBuf| {
             let saved = Self::read(path).ok().filter(|saved| saved.workload.contains("runbook"))?;
             let workload =

@@ -1,9 +1,10 @@
 //! The findings of a night, compared with earlier nights and with the known ones.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::statistics::{Estimate, at_least_once, cautious_rate};
 use quorate_harness::support::text::warn_once;
 use serde::{Deserialize, Serialize};
@@ -213,7 +214,7 @@ pub(super) fn compare(
     today: &str,
 ) -> Vec<Finding> {
     let earlier = sightings(&memory.earlier);
-    let mut signatures: BTreeMap<String, Option<&Signature>> = BTreeMap::new();
+    let mut signatures: SortedMap<String, Option<&Signature>> = SortedMap::new();
     let accepted = memory.known.iter().flat_map(|known| known.0.keys());
     signatures
         .extend(accepted.filter(|id| !changes::is_identifier(id)).map(|id| (id.clone(), None)));
@@ -302,6 +303,7 @@ pub(super) fn compare(
 
 #[cfg(test)]
 mod tests {
+
     use super::super::Known;
     use super::super::signature::tests::signature;
     use super::*;

@@ -1,11 +1,11 @@
 //! Findings over several nights.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Result;
 use quorate_checker::Cancel;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 
 use super::signature::Signature;
@@ -41,8 +41,8 @@ impl Sightings<'_> {
 }
 
 /// The findings of these nights, which are in order, by identifier.
-pub fn sightings(nights: &[Night]) -> BTreeMap<String, Sightings<'_>> {
-    let mut all: BTreeMap<String, Sightings> = BTreeMap::new();
+pub fn sightings(nights: &[Night]) -> SortedMap<String, Sightings<'_>> {
+    let mut all: SortedMap<String, Sightings> = SortedMap::new();
     for night in nights {
         // A night that allows a finding, or lacks its fault, says nothing about its rate.
         let has_missed = |id: &str| {
@@ -86,7 +86,7 @@ pub struct Trend {
     /// In order.
     pub nights: Vec<Night>,
     /// The saved findings by identifier.
-    pub saved: BTreeMap<String, Saved>,
+    pub saved: SortedMap<String, Saved>,
 }
 
 /// Whether a directory is an archive, or the store of a campaign.
@@ -167,7 +167,7 @@ impl Trend {
     /// The nights of an archive that have ended.
     pub fn of_ended(archive: &Archive) -> Result<Self> {
         let nights = archive.nights()?.into_iter().map(|(_, night)| night).collect();
-        let mut trend = Self { nights, saved: BTreeMap::new() };
+        let mut trend = Self { nights, saved: SortedMap::new() };
         trend.add_findings(archive.dir()).map(|()| trend)
     }
 

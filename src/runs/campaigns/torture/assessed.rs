@@ -6,6 +6,7 @@ use std::ops::Deref;
 
 use quorate_checker::{Assessment, Conclusion, Verdict};
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::{Caveats, RunSpec, ZOMBIE_READ};
 use serde::{Deserialize, Serialize};
 
@@ -27,8 +28,8 @@ pub struct AssessedRow {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) circumstances: Option<Circumstances>,
     /// For each finding of a real run, the kinds of faults that began before it. Rows before version 7 have none.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) faults_before: BTreeMap<String, BTreeSet<String>>,
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    pub(crate) faults_before: SortedMap<String, BTreeSet<String>>,
 }
 
 /// What the headline of a campaign has to know of a run besides its result.
@@ -71,7 +72,7 @@ impl Deref for AssessedRow {
 
 impl From<Row> for AssessedRow {
     fn from(row: Row) -> Self {
-        Self { row, assessment: None, circumstances: None, faults_before: BTreeMap::new() }
+        Self { row, assessment: None, circumstances: None, faults_before: SortedMap::new() }
     }
 }
 

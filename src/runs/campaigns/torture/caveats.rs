@@ -1,10 +1,10 @@
 //! The caveats of many runs, in a few lines.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_numbers;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::workloads::Caveats;
@@ -19,7 +19,7 @@ const LINES_MAX: usize = 8;
 pub(crate) struct CaveatsOfRuns {
     runs: u64,
     /// For each list of caveats, its lines without their numbers.
-    lists: [BTreeMap<String, Alike>; 4],
+    lists: [SortedMap<String, Alike>; 4],
 }
 
 /// Lines that differ only in their numbers.
@@ -42,7 +42,7 @@ impl CaveatsOfRuns {
         let Row { trial, seed, .. } = run.row;
         self.runs += 1;
         for (known, lines) in self.lists.iter_mut().zip(caveats.lists_mut()) {
-            let mut own = BTreeMap::<String, Vec<String>>::new();
+            let mut own = SortedMap::<String, Vec<String>>::new();
             for line in lines.drain(..) {
                 own.entry(without_numbers(&line)).or_default().push(line);
             }

@@ -7,6 +7,7 @@ use std::mem::{Discriminant, discriminant};
 use quorate_checker::{Assessment, Conclusion, Gap};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::{RunSpec, ZOMBIE_READ};
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::Serialize;
@@ -130,7 +131,7 @@ pub struct Tally {
     coverage: Coverage,
     /// How many trials of a group had a zombie read, by workload index and finding.
     #[serde(skip)]
-    zombie_reads: BTreeMap<(usize, String), u64>,
+    zombie_reads: SortedMap<(usize, String), u64>,
 }
 
 impl Tally {

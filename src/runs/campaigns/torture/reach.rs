@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::{Anomaly, Assessment, Conclusion, Gap};
 use quorate_harness::nemesis::{FaultKind, NodeKind};
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::{counted, plural};
 use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec, Target};
 
@@ -25,7 +26,7 @@ pub(crate) struct Reach {
     /// The conclusive runs with each kind of fault.
     pub(crate) by_fault: BTreeMap<String, u64>,
     /// For each kind of fault, the first inconclusive run that had it: its number, its seed and the reason.
-    first_inconclusive: BTreeMap<String, (u64, Seed, String)>,
+    first_inconclusive: SortedMap<String, (u64, Seed, String)>,
     /// The conclusive runs that had faults, or may have had some.
     with_faults: u64,
     /// The runs that lost writes, and those that had other anomalies, as their settings allow.
@@ -38,7 +39,7 @@ pub(crate) struct Reach {
     pub(super) injected: u64,
     pub(crate) caveats: CaveatsOfRuns,
     /// Inconclusive runs count too, since a long downtime makes a run inconclusive.
-    pub(crate) impact: BTreeMap<Metric, Distribution>,
+    pub(crate) impact: SortedMap<Metric, Distribution>,
     pub(crate) quorums: Option<MeasuredQuorums>,
 }
 
@@ -136,7 +137,7 @@ impl Reach {
             .filter(is_possible)
             .map(|kind| kind.name)
             .chain([POWER_FAILURE]);
-        let untried: BTreeSet<&str> = names.filter(|name| !is_tried(name)).collect();
+        let untried: SortedSet<&str> = names.filter(|name| !is_tried(name)).collect();
         (!untried.is_empty())
             .then(|| format!("these kinds of faults: {}", Vec::from_iter(untried).join(", ")))
     }

@@ -1,8 +1,7 @@
 //! The faults that a campaign draws by itself, unless they would weaken the guarantee.
 
-use std::collections::BTreeMap;
-
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, NodeKind, Targets};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::SECOND;
 use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec};
 
@@ -18,8 +17,8 @@ pub(crate) struct UnnamedFault {
 }
 
 /// By name, the kinds of faults that a campaign of this workload draws or leaves out by itself.
-pub(crate) fn unnamed_faults(base: &RunSpec) -> BTreeMap<String, UnnamedFault> {
-    let mut all = BTreeMap::new();
+pub(crate) fn unnamed_faults(base: &RunSpec) -> SortedMap<String, UnnamedFault> {
+    let mut all = SortedMap::new();
     if base.has_fixed_steps() || base.is_real() && !base.varied.contains(&Aspect::Faults) {
         return all;
     }

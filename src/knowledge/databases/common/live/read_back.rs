@@ -1,7 +1,7 @@
 //! Whether a server has the value that it was given. Servers report values in spellings of their own, so only a clear
 //! difference is a mismatch.
 
-use std::collections::BTreeMap;
+use quorate_harness::support::sorted::SortedMap;
 
 use super::RealCluster;
 use super::facts::Scope;
@@ -106,8 +106,8 @@ fn is_word(text: &str) -> bool {
 
 impl RealCluster {
     /// The settings that the user or a campaign has chosen for one part of the cluster.
-    pub fn settings_in(&self, scope: Scope) -> BTreeMap<&str, &str> {
-        let mut chosen = BTreeMap::new();
+    pub fn settings_in(&self, scope: Scope) -> SortedMap<&str, &str> {
+        let mut chosen = SortedMap::new();
         for setting in self.system.db.settings().iter().filter(|setting| setting.scope == scope) {
             chosen.extend(self.spec.setting(setting.name).map(|value| (setting.name, value)));
         }

@@ -1,13 +1,12 @@
 //! What the templates and the client programs of the user call an operation, and what their reads return.
 
-use std::collections::BTreeSet;
-
 use quorate_checker::Datum;
 use quorate_harness::client::{
     Action, KnownError, Response, Transaction, corrupt_value, json_value, stored_value,
 };
 use quorate_harness::object::SET_SIZE;
 use quorate_harness::protocol::{Key, Object, Value};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::text::warn_once;
 use serde_json::Value as Json;
 
@@ -104,7 +103,7 @@ pub fn siblings_in(response: &Response) -> Option<Vec<Value>> {
     let values = all
         .iter()
         .filter_map(|datum| if let Datum::Int(value) = datum { Some(*value) } else { None });
-    Some(values.collect::<BTreeSet<_>>().into_iter().collect())
+    Some(values.collect::<SortedSet<_>>().into_iter().collect())
 }
 
 /// The response to a read that has found this. The checker sees every element, also one that no client has written.

@@ -1,6 +1,7 @@
 //! Brokers and controllers in the images of Apache, Bitnami, Confluent and others, which take settings from variables.
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
@@ -394,9 +395,9 @@ fn topics(repository: &Repository, servers: &[&Process]) -> Vec<Topic> {
             all.push(topic);
         }
     }
-    let mut names = std::collections::BTreeSet::new();
+    let mut names = SortedSet::new();
     // A script that a container mounts is read twice.
-    let mut lines = std::collections::BTreeSet::new();
+    let mut lines = SortedSet::new();
     all.retain(|topic| {
         !topic.name.starts_with("topics of")
             || lines.insert((topic.replicas.path.clone(), topic.replicas.line))

@@ -1,10 +1,9 @@
 //! Arranges the rows of a comparison by their read and write quorums.
 
-use std::collections::BTreeMap;
-
 use quorate_harness::promise::reads_meet_writes;
 use quorate_harness::protocol::{Configuration, Ring, Setting};
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::databases::settings::table::Counts;
 
 use super::Compared;
@@ -17,7 +16,7 @@ pub struct Grid {
     pub name: String,
     pub reads: Vec<String>,
     pub writes: Vec<String>,
-    cells: BTreeMap<[usize; 2], GridCell>,
+    cells: SortedMap<[usize; 2], GridCell>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -115,7 +114,7 @@ impl Grid {
             }
             names
         });
-        let mut cells = BTreeMap::new();
+        let mut cells = SortedMap::new();
         for (row, Position { levels: [(read, _), (write, _)], overlaps, .. }) in own() {
             let place = [
                 reads.iter().position(|it| it == read)?,

@@ -10,9 +10,8 @@ mod metrics;
 mod tests;
 mod undone;
 
-use std::collections::BTreeSet;
-
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::wording::abridged;
 use quorate_knowledge::workloads::{POWER_FAILURE, slug};
 use serde::{Deserialize, Serialize};
@@ -256,7 +255,8 @@ impl<'n> History<'n> {
         let (old, new) = (other.workload, self.tonight.workload);
         let mut all = Vec::new();
         if let Some((old, new)) = old.profile.as_ref().zip(new.profile.as_ref()) {
-            let names: BTreeSet<&String> = old.settings.keys().chain(new.settings.keys()).collect();
+            let names: SortedSet<&String> =
+                old.settings.keys().chain(new.settings.keys()).collect();
             for name in names {
                 let [before, now] = [old, new].map(|profile| {
                     profile.settings.get(name).map_or("its default", String::as_str)

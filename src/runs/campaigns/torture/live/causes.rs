@@ -1,9 +1,10 @@
 //! The faults that came before each finding of a real run. A run goes on after a violation, and later faults cannot have caused it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use quorate_checker::{Anomaly, KeyProof};
 use quorate_harness::promise::Condition;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::Nanos;
 use quorate_knowledge::workloads::RunSpec;
 use serde::Deserialize;
@@ -18,14 +19,14 @@ struct FaultEvent {
 }
 
 /// For each anomaly, the position in the history at which its earliest counterexample is complete.
-pub(super) fn positions(Checked { judged, timing, .. }: &Checked) -> BTreeMap<String, u32> {
-    let mut of_keys = BTreeMap::new();
+pub(super) fn positions(Checked { judged, timing, .. }: &Checked) -> SortedMap<String, u32> {
+    let mut of_keys = SortedMap::new();
     for proved in &judged.certificate.keys {
         if let KeyProof::Invalid { until, .. } = proved.proof {
             of_keys.insert(proved.key.to_string(), until);
         }
     }
-    let mut positions = BTreeMap::<String, u32>::new();
+    let mut positions = SortedMap::<String, u32>::new();
     for violation in &judged.violations {
         let until = of_keys.get(&violation.key).copied().unwrap_or(u32::MAX);
         let earliest = positions.entry(violation.anomaly.name().to_owned()).or_insert(until);
@@ -41,7 +42,7 @@ pub(super) fn positions(Checked { judged, timing, .. }: &Checked) -> BTreeMap<St
 pub(super) fn failed_at(
     workload: &RunSpec,
     findings: &[&str],
-    positions: &BTreeMap<String, u32>,
+    positions: &SortedMap<String, u32>,
     mut history: impl Iterator<Item = String>,
 ) -> Option<Nanos> {
     // A key stops being linearizable at its first stale read, which a weaker guarantee allows.
@@ -59,10 +60,10 @@ pub(super) fn failed_at(
 pub(super) fn faults_before(
     workload: &RunSpec,
     findings: &[String],
-    positions: &BTreeMap<String, u32>,
+    positions: &SortedMap<String, u32>,
     history: impl Iterator<Item = String>,
-) -> BTreeMap<String, BTreeSet<String>> {
-    let mut began = BTreeMap::new();
+) -> SortedMap<String, BTreeSet<String>> {
+    let mut began = SortedMap::new();
     for line in history.filter(|line| line.contains("\"process\":\"nemesis\"")) {
         let Ok(event) = serde_json::from_str::<FaultEvent>(&line) else { continue };
         if let Some(fault) = workload.faults().find(|fault| fault.kind.events.contains(&&*event.f))

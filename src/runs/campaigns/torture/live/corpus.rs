@@ -1,12 +1,12 @@
 //! The schedules that are worth varying: those that found something, and those that reached what no other run has.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
 use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::SortedMap;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
 use serde::{Deserialize, Serialize};
@@ -127,7 +127,7 @@ impl Corpus {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Schedules {
     version: u32,
-    workloads: BTreeMap<String, Corpus>,
+    workloads: SortedMap<String, Corpus>,
 }
 
 impl Schedules {
@@ -173,6 +173,7 @@ pub fn pass_on_schedules(from: &Path, to: &Path) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+
     use std::collections::BTreeSet;
 
     use super::*;

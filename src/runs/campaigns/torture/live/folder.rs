@@ -1,6 +1,5 @@
 //! Makes the directory of a failed run a folder that can be handed to the makers of the system.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
@@ -8,6 +7,7 @@ use std::path::Path;
 use anyhow::Result;
 use quorate_harness::nemesis::{FaultSchedule, Occurrence, Recording, recorded};
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::servers::{Servers, Setup};
 use quorate_knowledge::workloads::RunSpec;
@@ -41,7 +41,7 @@ pub(super) fn lines(path: &Path) -> impl Iterator<Item = String> + use<> {
 pub(super) fn fill(
     dir: &RunDir,
     (workload, seed): (&RunSpec, Seed),
-    (run, affected, positions): (&Finished, Affected, &BTreeMap<String, u32>),
+    (run, affected, positions): (&Finished, Affected, &SortedMap<String, u32>),
     faults: &[Occurrence],
     servers: &mut dyn Servers,
 ) -> Result<()> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, NodeKind, remove_fault};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec, Target};
 use quorate_nodes::live::{
     can_skew_clocks, can_slow_disks, can_slow_links, has_own_mounts, missing_for_own_disks,
@@ -87,7 +88,7 @@ pub(crate) fn faults_asked_for(workload: &RunSpec) -> BTreeSet<String> {
     let is_supported = |kind: &&&FaultKind| {
         kind.unsupported_by(NodeKind::System).is_none() && real.lacks(kind).is_none()
     };
-    let mut all: BTreeSet<&str> =
+    let mut all: SortedSet<&str> =
         FaultKind::KINDS.iter().filter(is_supported).map(|kind| kind.name).collect();
     all.insert(POWER_FAILURE);
     for fault in impossible_faults(workload) {

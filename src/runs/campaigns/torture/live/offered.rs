@@ -155,6 +155,7 @@ pub(super) fn used_by(variant: &RunSpec) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::support::sorted::SortedSet;
     use quorate_knowledge::workloads::File;
     use rand::RngExt as _;
 
@@ -173,7 +174,7 @@ mod tests {
             ));
             let mut base = file.to_spec().unwrap();
             base.vary(file.open_aspects(base.real().unwrap()));
-            let mut faults = BTreeSet::new();
+            let mut faults = SortedSet::new();
             for turn in 1..=44 {
                 let variant = draw_turn(&base, turn, Seed(turn), Election::default());
                 assert_eq!(variant.promise().condition, base.promise().condition);
@@ -183,7 +184,7 @@ mod tests {
                     faults.extend(step.faults().iter().map(|fault| fault.kind.name));
                 }
             }
-            assert_eq!(faults, BTreeSet::from(["partition", "pause", "slow-links"]));
+            assert_eq!(faults, SortedSet::from(["partition", "pause", "slow-links"]));
         }
     }
 
@@ -209,7 +210,7 @@ mod tests {
             ));
             let mut base = file.to_spec().unwrap();
             base.vary(file.open_aspects(base.real().unwrap()));
-            let mut used = BTreeSet::new();
+            let mut used = SortedSet::new();
             for turn in 1..=44 {
                 let variant = draw_turn(&base, turn, Seed(turn), Election::default());
                 assert!(variant.clients.registers.mix.cas == 0 || operations.contains(&CAS));

@@ -1,7 +1,6 @@
 //! One real run of a campaign or a regression test, as a row.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::rc::Rc;
@@ -10,6 +9,7 @@ use anyhow::{Context, Result};
 use quorate_checker::{Assessment, Budget, Cancel, Verdict};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::{LiveError, World, WorldKind};
@@ -166,7 +166,7 @@ impl LiveCampaign {
             .with_context(in_dir)?;
         let positions = match &outcome {
             Outcome::Checked(checked) => causes::positions(checked),
-            _ => BTreeMap::new(),
+            _ => SortedMap::new(),
         };
         let (affected, run) = match outcome {
             Outcome::Checked(checked) => (

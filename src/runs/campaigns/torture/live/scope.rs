@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use quorate_harness::promise::Condition;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::RunSpec;
 
 use super::corpus::Schedules;
@@ -13,7 +14,7 @@ use crate::campaigns::torture::{CampaignStore, Row};
 /// Numbers of conclusive runs.
 #[derive(Debug, Clone, Default)]
 pub struct Scope {
-    pub by_guarantee: BTreeMap<Condition, u64>,
+    pub by_guarantee: SortedMap<Condition, u64>,
     /// The runs without a finding that ended with an audit.
     pub audited: u64,
     /// The folders of the runs that have begun, but have no result.

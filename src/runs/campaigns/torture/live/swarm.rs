@@ -2,13 +2,14 @@
 //! that the user has left open: its cluster, modes, load, settings and faults. Many bugs need a combination that no
 //! single workload would have.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use quorate_harness::generator::{Mix, Pace, interval_of_rate};
 use quorate_harness::nemesis::{FaultKind, Part};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::{Rng, Seed};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_knowledge::cluster::spec::Observed;
@@ -265,7 +266,7 @@ impl<'a> Swarm<'a> {
         let writes = || {
             facts.writes.iter().filter(|mode| self.varies(Aspect::Write) || mode.name == own.write)
         };
-        let mut by_guarantee: BTreeMap<Condition, Vec<Modes>> = BTreeMap::new();
+        let mut by_guarantee: SortedMap<Condition, Vec<Modes>> = SortedMap::new();
         for (read, write) in
             reads.flat_map(|read| writes().map(move |write| (read.name, write.name)))
         {

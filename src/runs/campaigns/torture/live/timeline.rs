@@ -1,7 +1,6 @@
 //! What the text of a finding takes from the merged log of its run.
 
-use std::collections::BTreeMap;
-
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::Nanos;
 use quorate_nodes::live::{LEADER, LogLine, NEMESIS};
@@ -22,7 +21,7 @@ pub(super) struct Timeline {
     pub(super) events: Vec<(Nanos, String, String)>,
     leaders: Vec<(Nanos, String)>,
     /// By template: its level, the number of its lines, and the nearest of them with its time.
-    warnings: BTreeMap<String, (usize, u64, Nanos, String)>,
+    warnings: SortedMap<String, (usize, u64, Nanos, String)>,
     /// The time from which lines are near or far.
     moment: Nanos,
     pub(super) end: Nanos,

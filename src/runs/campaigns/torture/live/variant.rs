@@ -209,7 +209,8 @@ fn stale_messages(base: &RunSpec, others: &[FaultSchedule], turn: u64) -> Vec<Fa
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
+
+    use quorate_harness::support::sorted::SortedSet;
 
     use super::super::tests::{RAFT, parsed};
     use super::*;
@@ -249,7 +250,7 @@ mod tests {
             let base = parsed(&format!("[maelstrom]\nstart = \"x\"\n{more}"));
             let faults = (0..14).flat_map(|turn| draw(&base, turn, Seed(turn)).nemesis);
             let stale = faults.filter(|fault| fault.kind.staleness().is_some());
-            let names: BTreeSet<_> = stale.map(|fault| fault.kind.name).collect();
+            let names: SortedSet<_> = stale.map(|fault| fault.kind.name).collect();
             assert_eq!(names.into_iter().collect::<Vec<_>>(), expected, "{more}");
         }
     }

@@ -1,8 +1,9 @@
 //! Which episodes a campaign and the nights before it have confirmed, and which remain.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_knowledge::workloads::{Aspect, RunSpec};
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +24,7 @@ struct Record {
 pub(in super::super) struct Ledger {
     /// The episodes that the options and the machine of the latest campaign allow; empty if that is not known.
     pub(in super::super) possible: BTreeSet<String>,
-    records: BTreeMap<String, Record>,
+    records: SortedMap<String, Record>,
 }
 
 fn activity_of(episode: &str) -> &str {
@@ -53,7 +54,7 @@ impl Ledger {
 
     pub(in super::super) fn add(&mut self, episodes: &Episodes, confirmed: &BTreeSet<String>) {
         self.possible.extend(episodes.possible.iter().cloned());
-        let planned: BTreeSet<&String> = episodes.names().collect();
+        let planned: SortedSet<&String> = episodes.names().collect();
         for name in planned {
             let record = self.records.entry(name.clone()).or_default();
             record.runs = record.runs.saturating_add(1);
@@ -92,7 +93,7 @@ impl EpisodeCoverage {
         rows: &[AssessedRow],
     ) -> anyhow::Result<Vec<Self>> {
         let mut schedules = Schedules::read(store)?;
-        let mut all = BTreeMap::new();
+        let mut all = SortedMap::new();
         for (place, workload) in workloads
             .iter()
             .enumerate()
