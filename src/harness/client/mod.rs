@@ -114,6 +114,7 @@ impl Action {
     }
 
     /// Whether its result shows the state of an object, and whether it changes that.
+    #[doc(hidden)]
     pub fn reads_and_writes(self) -> (bool, bool) {
         match self {
             Self::Read | Self::Dequeue | Self::Poll(_) => (true, false),
@@ -189,19 +190,25 @@ impl KnownError {
     pub const INTERNAL: &str = "internal-server-error";
 
     /// The name of the error of a read whose response has something other than a value.
+    #[doc(hidden)]
     pub const MALFORMED: &str = "no-decimal-integer";
 
     /// The name of the error of a compare-and-set that was rejected without the value that the register held.
+    #[doc(hidden)]
     pub const UNEXPLAINED: &str = "precondition-failed";
 
     /// The name of the error of a node whose log ends before the offset that was asked for.
+    #[doc(hidden)]
     pub const BEYOND_THE_END: &str = "offset-out-of-range";
 
     /// The name of the error of a node that does not serve a key, because another shard has it.
+    #[doc(hidden)]
     pub const OF_ANOTHER_SHARD: &str = "moved";
 
     /// The names of the errors of a node that does not have the table, or the stream, with all test data.
+    #[doc(hidden)]
     pub const NO_TABLE: &str = "no-table";
+    #[doc(hidden)]
     pub const NO_STREAM: &str = "no-stream";
 
     /// An error after which the operation certainly did not and never will take effect.
@@ -244,6 +251,7 @@ impl Response {
     pub const REJECTED: Self = Self::Error(&KnownError::REJECTED);
 
     /// The response to a read whose result the client cannot understand.
+    #[doc(hidden)]
     pub fn malformed(text: &str) -> Self {
         static NO_INTEGER: KnownError =
             KnownError::fail("", KnownError::MALFORMED, "the value is not an integer");
@@ -260,6 +268,7 @@ impl Response {
     }
 
     /// What the store has said, if this is an error that keeps its text.
+    #[doc(hidden)]
     pub fn error_text(&self) -> Option<&'static str> {
         if let Self::Error(error) = self { error.text() } else { None }
     }
@@ -280,11 +289,13 @@ impl Response {
     }
 
     /// Whether the node says that another shard has the key.
+    #[doc(hidden)]
     pub fn is_of_another_shard(&self) -> bool {
         matches!(self, Self::Error(KnownError { name: KnownError::OF_ANOTHER_SHARD, .. }))
     }
 
     /// The name of the error, if the node says that the table or stream with the test data does not exist.
+    #[doc(hidden)]
     pub fn missing_container(&self) -> Option<&'static str> {
         let Self::Error(KnownError { name, .. }) = self else { return None };
         [KnownError::NO_TABLE, KnownError::NO_STREAM].contains(name).then_some(*name)

@@ -388,6 +388,7 @@ impl Settings {
 
 impl Configuration {
     /// Why reads may disagree even after anti-entropy has made all replicas equal; `None` if they cannot.
+    #[doc(hidden)]
     pub fn hides_convergence(&self) -> Option<&'static str> {
         let Settings { replicas, pr, .. } = self.own.sloppy;
         let may_miss_replicas =

@@ -68,6 +68,7 @@ impl Script {
     }
 
     /// Whether impossible steps are skipped.
+    #[doc(hidden)]
     pub fn is_lenient(&self) -> bool {
         self.is_lenient
     }

@@ -34,15 +34,20 @@ pub struct Access {
     pub login: Option<Login>,
     tls: Option<Tls>,
     /// The path of the URL, such as a database; empty if there is none.
+    #[doc(hidden)]
     pub path: String,
     /// The options of the URL.
+    #[doc(hidden)]
     pub options: BTreeMap<&'static str, String>,
     /// The address of a server that has none in IPv4.
+    #[doc(hidden)]
     pub ipv6: Option<Ipv6Addr>,
     /// The address of a server that has moved since it was first reached.
     moved_to: Arc<RwLock<Option<IpAddr>>>,
+    #[doc(hidden)]
     pub steering: Arc<Steering>,
     /// The description of its cluster. It is here because programs construct clusters and members field by field.
+    #[doc(hidden)]
     pub spec: Option<Arc<ClusterSpec>>,
 }
 
@@ -97,6 +102,7 @@ impl fmt::Debug for Login {
 
 impl Access {
     /// Sends all later connections to another address.
+    #[doc(hidden)]
     pub fn move_to(&self, address: IpAddr) {
         *self.moved_to.write().unwrap_or_else(PoisonError::into_inner) = Some(address);
     }
@@ -106,6 +112,7 @@ impl Access {
     }
 
     /// Whether the caller only looks at the cluster, as `explain` does, and so needs to know how healthy it is.
+    #[doc(hidden)]
     pub fn is_inspection(&self) -> bool {
         self.spec.as_ref().is_some_and(|spec| spec.is_read_only)
     }
@@ -119,6 +126,7 @@ impl Access {
     }
 
     /// The same, where the certificate may have any name unless `checks_hostname`.
+    #[doc(hidden)]
     pub fn with_tls(
         login: Option<Login>,
         files: Option<&TlsFiles>,
@@ -130,6 +138,7 @@ impl Access {
     }
 
     /// The access to the nodes of a cluster that Quorate starts.
+    #[doc(hidden)]
     pub fn of_cluster(spec: Arc<ClusterSpec>) -> Self {
         Self { spec: Some(spec), ..Self::default() }
     }
@@ -160,6 +169,7 @@ impl Endpoint {
     }
 
     /// The error for a server that accepts connections, but closes them without an answer.
+    #[doc(hidden)]
     pub fn silent(&self) -> io::Error {
         let needs = if self.is_encrypted() {
             "a client certificate (--tls-cert)"

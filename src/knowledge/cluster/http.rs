@@ -92,6 +92,7 @@ impl Http {
     }
 
     /// Like [`Self::send`], and also returns the headers.
+    #[doc(hidden)]
     pub async fn exchange(
         &mut self,
         to: Endpoint,

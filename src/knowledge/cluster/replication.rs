@@ -50,6 +50,7 @@ impl Replication {
     }
 
     /// So many replicas in each data centre. A single one may have an empty name.
+    #[doc(hidden)]
     pub fn in_centres(centres: Vec<(String, u16)>) -> Result<Self, ReplicationError> {
         match &centres[..] {
             [(name, total)] if name.is_empty() => Self::new(usize::from(*total)),

@@ -178,6 +178,7 @@ impl Deployment {
     }
 
     /// A review without remedies.
+    #[doc(hidden)]
     pub fn survey(&self, question: &Question) -> Result<Review, String> {
         self.review_with(question, false)
     }

@@ -40,6 +40,7 @@ impl Consistency {
 }
 
 impl Answer {
+    #[doc(hidden)]
     pub fn guaranteed(&self) -> Guaranteed {
         let guarantee = &self.guarantee;
         let mut durability = Vec::new();

@@ -128,12 +128,14 @@ impl Requirements {
         self.unmet_by(&answer.guaranteed())
     }
 
+    #[doc(hidden)]
     pub fn unmet_by(&self, guaranteed: &Guaranteed) -> Vec<Unmet> {
         let all = self.check(guaranteed).into_iter();
         all.map(|(requirement, cause)| Unmet { requirement, why: cause.to_string() }).collect()
     }
 
     /// The requirements that a guarantee misses, the worst first, each with its worst cause.
+    #[doc(hidden)]
     pub fn check(&self, guaranteed: &Guaranteed) -> Vec<(Requirement, Cause)> {
         let must_survive = |(failure, _): &&(Failure, Cause)| match failure {
             Failure::Assumed => true,

@@ -124,6 +124,7 @@ impl Expectation {
     pub const DURABLE: Self = Self::Symptom(Symptom::LostCas);
 
     /// Deleted data comes back. Like [`Self::DURABLE`], this is a value that no name has stood for.
+    #[doc(hidden)]
     pub const ZOMBIE_READ: Self = Self::Symptom(Symptom::DirtyRead);
 
     /// All expectations that have a name of their own.

@@ -44,6 +44,7 @@ fn is_of_cluster(field: &str) -> bool {
 
 impl File {
     /// Its cluster, with the clients, the network and the faults of its table `finding.search`.
+    #[doc(hidden)]
     pub fn search(&self) -> Resolved<Self> {
         let mut search = Self::parse_part(&self.source.path, &self.source.text, Part::Search)?;
         search
@@ -52,6 +53,7 @@ impl File {
         Ok(search)
     }
 
+    #[doc(hidden)]
     pub fn without_script(&self) -> Self {
         let mut file = self.clone();
         file.fields.remove("script");
@@ -59,6 +61,7 @@ impl File {
     }
 
     /// Lets its script skip the steps that a fix has made impossible.
+    #[doc(hidden)]
     pub fn make_script_lenient(&mut self) {
         if let Some(field) = self.fields.get_mut("script")
             && let toml::Value::String(script) = &mut field.value
@@ -67,12 +70,14 @@ impl File {
         }
     }
 
+    #[doc(hidden)]
     pub fn set_name_and_expectation(&mut self, name: &str, expect: &str) {
         self.set("name", Place::Default, Some(name));
         self.set("expect", Place::Default, Some(expect));
     }
 
     /// Whether it has the same kind of nodes as a run.
+    #[doc(hidden)]
     pub fn has_nodes_like(&self, other: &RunSpec) -> bool {
         let table = match &other.target {
             Target::Simulated => None,
@@ -121,6 +126,7 @@ impl File {
     }
 
     /// Its load and its faults, on the cluster of another run.
+    #[doc(hidden)]
     pub fn on_cluster_of(&self, other: &RunSpec) -> Resolved<RunSpec> {
         let mut file = self.clone();
         file.fields.retain(|name, _| !is_of_cluster(name));

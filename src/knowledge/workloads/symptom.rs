@@ -55,9 +55,11 @@ pub struct Symptoms {
     counts: SortedMap<Symptom, u64>,
     /// Programs match `Symptom` exhaustively, so this one has no variant.
     #[serde(rename = "zombie-read", skip_serializing_if = "quorate_harness::world::is_zero")]
+    #[doc(hidden)]
     pub zombie_reads: u64,
     /// The keys whose counterexample is a zombie read, each with its class. The released `Violation` has no field for that.
     #[serde(skip)]
+    #[doc(hidden)]
     pub zombie_keys: BTreeMap<String, Anomaly>,
 }
 

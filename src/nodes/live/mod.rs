@@ -251,6 +251,7 @@ pub struct Live {
 
 impl Live {
     /// Starts a cluster and its clients.
+    #[doc(hidden)]
     pub fn launch(place: &RunPaths, spec: LiveSpec<'_>, seed: Seed) -> Result<Self, LiveError> {
         let disks = make_disks(&place.dir)?;
         let log = MergedLog::start(&place.dir, spec.slot.map_or(&place.dir, |slot| &slot.dir));

@@ -84,6 +84,21 @@ class Crates:
             paths.sort(key=lambda path: (path not in known, not path.endswith(name), path.count("::"), path))
         self.open = list(self.paths)
         self.exported = set(self.paths)
+        self.implemented_above = self.find_implementations_above()
+
+    def find_implementations_above(self) -> dict[Key, list[tuple[str, Json]]]:
+        """The implementations that name a type of another of our crates. rustdoc lists only the others with their type."""
+        found: dict[Key, list[tuple[str, Json]]] = defaultdict(list)
+        for crate, content in self.documents.items():
+            blocks = [item["inner"]["impl"] for item in content["index"].values() if "impl" in item["inner"]]
+            for block in filter(lambda block: block["trait"], blocks):
+                arguments = (block["trait"]["args"] or {}).get("angle_bracketed", {"args": []})["args"]
+                types = [block["for"], *(argument["type"] for argument in arguments if "type" in argument)]
+                keys = {self.resolve(crate, named["resolved_path"]["id"]) for named in types if "resolved_path" in named}
+                for key in keys:
+                    if key[0] != crate and key[0] in INTERNAL_CRATES:
+                        found[key].append((crate, block))
+        return found
 
     def resolve(self, crate: str, number: int) -> Key:
         """The definition of an item, which may be in another of our crates."""
@@ -230,6 +245,8 @@ class Crates:
         if kind in ("struct", "enum", "trait"):
             for block in self.items(crate, inner["implementations" if kind == "trait" else "impls"]):
                 yield from self.implemented(crate, block["inner"]["impl"], path, is_trait=kind == "trait")
+            for above, block in self.implemented_above[crate, item["id"]]:
+                yield from self.implemented(above, block, path, is_trait=False)
 
     def implemented(self, crate: str, block: Json, path: str, *, is_trait: bool) -> Iterator[Fact]:
         write = Signatures(partial(self.name, crate))

@@ -67,6 +67,7 @@ impl Fault {
         Self { kind, targets, is_end, change }
     }
 
+    #[doc(hidden)]
     pub fn to_inner(&self) -> inner::Fault {
         let change =
             self.message_action().map_or_else(|| self.change.clone().into(), Change::Messages);
@@ -169,6 +170,7 @@ pub struct FaultSchedule {
 
 impl FaultSchedule {
     /// This type cannot grow, so a copy of its kind carries the directions. That copy is kept until the program ends.
+    #[doc(hidden)]
     pub fn of(schedule: inner::FaultSchedule) -> Self {
         let inner::FaultSchedule {
             mut kind,
@@ -188,6 +190,7 @@ impl FaultSchedule {
         Self { kind, targets, value, interval, duration, at_message }
     }
 
+    #[doc(hidden)]
     pub fn to_inner(&self) -> inner::FaultSchedule {
         let Self { kind, targets, value, interval, duration, at_message } = self.clone();
         inner::FaultSchedule {

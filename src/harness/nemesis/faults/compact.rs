@@ -5,6 +5,7 @@ use crate::nemesis::{Change, Maintenance};
 
 impl FaultKind {
     /// Nodes discard old versions.
+    #[doc(hidden)]
     pub const COMPACT: Self = Self {
         name: "compact",
         events: ["compact", "end-compact"],

@@ -5,6 +5,7 @@ use crate::nemesis::{Change, Maintenance};
 
 impl FaultKind {
     /// Nodes rewrite their data files.
+    #[doc(hidden)]
     pub const DEFRAGMENT: Self = Self {
         name: "defragment",
         events: ["defragment", "end-defragment"],

@@ -6,6 +6,7 @@ use crate::support::time::SECOND;
 
 impl FaultKind {
     /// A pod is deleted. It returns by itself, so the duration only delays the next fault.
+    #[doc(hidden)]
     pub const DELETE_POD: Self = Self {
         name: "delete-pod",
         events: ["delete-pod", "await-pod"],

@@ -4,6 +4,7 @@ use super::FaultKind;
 use crate::nemesis::{Change, Comeback, StoreEvent};
 
 impl FaultKind {
+    #[doc(hidden)]
     pub const EMPTY_RESTART: Self = Self {
         name: "empty-restart",
         events: ["lose-disk", "start-empty"],

@@ -6,6 +6,7 @@ use crate::support::time::SECOND;
 
 impl FaultKind {
     /// A node is isolated. The runner ends this early, once enough writes were acknowledged.
+    #[doc(hidden)]
     pub const ISOLATE_UNTIL_SNAPSHOT: Self = Self {
         name: "isolate-until-snapshot",
         events: ["isolate-until-snapshot", "end-isolation"],

@@ -60,19 +60,24 @@ pub struct FaultKind {
     /// Adds what it endangers, given the value of its setting.
     pub endangers: fn(&mut Hazards, u64),
     /// Whether it changes the state of a node. Other faults only delay or lose messages, so one stands in for another.
+    #[doc(hidden)]
     pub changes_state: bool,
     /// The nodes that it is limited to; `None` if it can be injected into all.
     pub(crate) restriction: Option<Restriction>,
     /// Its directions unless the workload has others.
+    #[doc(hidden)]
     pub directions: &'static Directions,
     /// Its interval and duration unless the workload chooses; `None` for those that suit the nodes.
+    #[doc(hidden)]
     pub usual_times: Option<(Nanos, Nanos)>,
     /// Whether it goes through the nodes in turn.
+    #[doc(hidden)]
     pub rolling: Option<Rolling>,
     /// Whether it damages files. Such damage may last, so a run only does it to one minority of the nodes.
     #[doc(hidden)]
     pub damages_files: bool,
     /// What it asks of a node, if it is maintenance.
+    #[doc(hidden)]
     pub maintenance: Option<Maintenance>,
     /// Draws an occurrence.
     pub(crate) draw: fn(&mut Draw<'_>) -> Change,
@@ -80,6 +85,7 @@ pub struct FaultKind {
 
 impl FaultKind {
     /// The kinds that only quorum stores have. `guarantee/events.rs` says what each does to a guarantee.
+    #[doc(hidden)]
     pub const STORE_EVENTS: [&Self; 6] = [
         &Self::REPAIR,
         &Self::REPLACE,
@@ -180,6 +186,7 @@ impl FaultKind {
     };
 
     /// Whether it is more than the outage that it may cause, so that an outage does not show that it took effect.
+    #[doc(hidden)]
     pub fn is_more_than_outage(&self) -> bool {
         self.part == Part::Disks
             || self.restriction.is_some_and(|only| only.nodes.contains(&NodeKind::System))

@@ -4,6 +4,7 @@ use super::FaultKind;
 use crate::nemesis::{Change, StoreEvent};
 
 impl FaultKind {
+    #[doc(hidden)]
     pub const READ_AT_ALL: Self = Self {
         name: "read-at-all",
         events: ["read-at-all", "read-as-usual"],

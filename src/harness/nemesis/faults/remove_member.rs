@@ -5,6 +5,7 @@ use crate::nemesis::{Change, Targets};
 
 impl FaultKind {
     /// The cluster has one member less.
+    #[doc(hidden)]
     pub const REMOVE_MEMBER: Self = Self {
         name: "remove-member",
         events: ["remove-member", "add-member"],

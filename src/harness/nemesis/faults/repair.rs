@@ -4,6 +4,7 @@ use super::FaultKind;
 use crate::nemesis::{Change, StoreEvent, Targets};
 
 impl FaultKind {
+    #[doc(hidden)]
     pub const REPAIR: Self = Self {
         name: "repair",
         events: ["repair", "end-repair"],

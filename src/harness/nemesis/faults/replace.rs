@@ -4,6 +4,7 @@ use super::FaultKind;
 use crate::nemesis::{Change, Comeback, StoreEvent};
 
 impl FaultKind {
+    #[doc(hidden)]
     pub const REPLACE: Self = Self {
         name: "replace",
         events: ["lose-node", "replace-node"],

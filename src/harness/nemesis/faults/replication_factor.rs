@@ -4,6 +4,7 @@ use super::FaultKind;
 use crate::nemesis::{Change, StoreEvent};
 
 impl FaultKind {
+    #[doc(hidden)]
     pub const REPLICATION_FACTOR: Self = Self {
         name: "replication-factor",
         events: ["set-replicas", "reset-replicas"],

@@ -4,6 +4,7 @@ use super::FaultKind;
 use crate::nemesis::{Change, StoreEvent};
 
 impl FaultKind {
+    #[doc(hidden)]
     pub const RESTORE: Self = Self {
         name: "restore",
         events: ["back-up", "restore"],

@@ -6,6 +6,7 @@ use crate::support::time::SECOND;
 
 impl FaultKind {
     /// The nodes restart with the same version.
+    #[doc(hidden)]
     pub const ROLLING_RESTART: Self = Self {
         name: "rolling-restart",
         events: ["shut-down", "start-again"],

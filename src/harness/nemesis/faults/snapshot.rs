@@ -5,6 +5,7 @@ use crate::nemesis::{Change, Maintenance};
 
 impl FaultKind {
     /// Nodes write their whole state to disk.
+    #[doc(hidden)]
     pub const SNAPSHOT: Self = Self {
         name: "snapshot",
         events: ["snapshot", "end-snapshot"],

@@ -5,6 +5,7 @@ use crate::nemesis::{Change, Directions, Maintenance, Targets};
 
 impl FaultKind {
     /// A node takes over from the leader.
+    #[doc(hidden)]
     pub const TRANSFER_LEADERSHIP: Self = Self {
         name: "transfer-leadership",
         events: ["transfer-leadership", "end-transfer"],

@@ -5,6 +5,7 @@ use crate::nemesis::Change;
 
 impl FaultKind {
     /// The nodes restart with another version.
+    #[doc(hidden)]
     pub const UPGRADE: Self = Self {
         name: "upgrade",
         events: ["upgrade", "start-upgraded"],

@@ -56,6 +56,7 @@ impl Existing {
         self.to_inner().check(&fault.to_inner())
     }
 
+    #[doc(hidden)]
     pub fn of(existing: inner::Existing, of_run: OfRun) -> Self {
         let system = SystemWithModes::of(&existing.real, of_run).system;
         Self::with_system(existing, system)
@@ -66,6 +67,7 @@ impl Existing {
         Self { system, url, login, tls, nodes, statements, commands }
     }
 
+    #[doc(hidden)]
     pub fn to_inner(&self) -> inner::Existing {
         self.clone().into_inner()
     }
@@ -76,6 +78,7 @@ impl Existing {
     }
 
     /// Both have a system. If a program has only discovered the cluster of `self`, that system knows more.
+    #[doc(hidden)]
     pub fn in_modes(self, choice: SystemWithModes) -> inner::Existing {
         let Self { system, url, login, tls, nodes, statements, commands } = self;
         let is_newer =

@@ -38,6 +38,7 @@ pub struct Setup {
     pub replication: OnceLock<String>,
     /// Has the parts of the cluster for which there is no field above.
     rest: ClusterSpec,
+    #[doc(hidden)]
     pub of_run: OfRun,
 }
 

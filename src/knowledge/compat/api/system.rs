@@ -317,6 +317,7 @@ impl SystemWithModes {
         }
     }
 
+    #[doc(hidden)]
     pub fn to_inner(self) -> RealCluster {
         RealCluster {
             system: row_of(self.system),

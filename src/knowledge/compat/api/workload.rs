@@ -97,6 +97,7 @@ impl Workload {
         self.to_spec().model().map(Self::of)
     }
 
+    #[doc(hidden)]
     pub fn of(spec: RunSpec) -> Self {
         let RunSpec {
             name,

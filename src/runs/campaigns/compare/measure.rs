@@ -1,10 +1,9 @@
 //! The measurements of a configuration over many runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
 use quorate_checker::{Anomaly, Assessment, Tolerance};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::statistics::{Estimate, TimeHistogram, weighted_mean};
 use quorate_harness::support::time::Nanos;
 
@@ -260,7 +259,7 @@ pub struct Measurements {
     /// The worst judgement of all runs.
     pub judgement: Option<Judgement>,
     /// The anomalies found.
-    pub anomalies: SortedSet<Anomaly>,
+    pub anomalies: BTreeSet<Anomaly>,
     /// The assessment of the guarantee in each run.
     assessments: Vec<Assessment>,
     /// For each run in which operations piled up, why.

@@ -91,6 +91,7 @@ impl Setting {
         Self { name, values, about, scope: Scope::TestData }
     }
 
+    #[doc(hidden)]
     pub const fn of(self, scope: Scope) -> Self {
         Self { scope, ..self }
     }

@@ -26,11 +26,13 @@ impl Assumption {
     /// That of the assumption that a tool promotes one of the standbys which are left.
     pub(crate) const FAILOVER: &'static str = "failover";
     /// That no power failure hits writes before they are synced.
+    #[doc(hidden)]
     pub const POWER: &'static str = "power";
 
     /// That no node takes part in a quorum without what it has acknowledged.
     pub(crate) const DISKS: &'static str = "disks";
 
+    #[doc(hidden)]
     pub const fn new(name: &'static str, text: &'static str) -> Self {
         Self { name, text, otherwise: None }
     }

@@ -402,6 +402,7 @@ impl DatabaseSettings<'_> {
     }
 
     /// The fewest nodes that have a write when it is acknowledged.
+    #[doc(hidden)]
     pub fn fewest_holders(&self) -> Option<usize> {
         self.smallest(|rules| &rules.holders)
     }

@@ -211,6 +211,7 @@ impl DatabaseSetting {
     }
 
     /// Describes a change to this value, as the system writes it, or as an option if the value stands alone.
+    #[doc(hidden)]
     pub fn change(&self, value: Value) -> String {
         match value {
             Value::Word("off") if self.is_flag() => match self.written.strip_suffix("=true") {
@@ -306,6 +307,7 @@ impl DatabaseSettings<'_> {
     }
 
     /// The number of replicas that a level requires: a number, or a word of Dynamo and its descendants.
+    #[doc(hidden)]
     pub fn quorum(&self, setting: &DatabaseSetting) -> Result<u16, String> {
         let n = self.n();
         let count = match self.of(setting) {
