@@ -1,10 +1,10 @@
 //! The keyspace of the registers.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
 use quorate_harness::protocol::NodeId;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::{Cluster, MARK};
 
@@ -76,7 +76,7 @@ pub(super) async fn alter(cluster: &Cluster, replicas: &Replicas) -> io::Result<
     let deadline = Instant::now() + AGREEMENT;
     // A node stores a change of the schema before it applies it, and only then gets the new version.
     loop {
-        let mut versions = BTreeSet::new();
+        let mut versions = SortedSet::new();
         for node in cluster.ids() {
             versions.insert(
                 open(cluster, node)

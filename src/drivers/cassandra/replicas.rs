@@ -1,10 +1,10 @@
 //! How many replicas the registers have in each data centre, and which levels these allow.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use quorate_harness::compat::release::before_0_2;
 use quorate_harness::protocol::{Retries, Timestamps};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::Modes;
@@ -22,12 +22,12 @@ pub(super) const RETRIES: &str = "retries";
 
 /// A number of replicas, or of nodes, by data centre.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Replicas(pub(super) BTreeMap<String, usize>);
+pub(super) struct Replicas(pub(super) SortedMap<String, usize>);
 
 impl Replicas {
     /// The number of times that each data centre is named.
     pub(super) fn counted<'a>(centres: impl Iterator<Item = &'a String>) -> Self {
-        let mut counts = BTreeMap::new();
+        let mut counts = SortedMap::new();
         for centre in centres {
             let centre = if centre.is_empty() { USUAL_CENTRE } else { centre };
             *counts.entry(centre.to_owned()).or_default() += 1;

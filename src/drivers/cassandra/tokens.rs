@@ -1,10 +1,10 @@
 //! Which nodes hold a key, as a token-aware driver works it out.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
 use quorate_harness::protocol::{NodeId, NodeSet};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::databases::live::{Cluster, KeyReplicas, Pending};
 use serde::Deserialize;
 
@@ -100,7 +100,7 @@ fn in_centre(
     count: usize,
 ) -> Vec<usize> {
     let is_there = |owner: &Owner| owner.data_center.as_deref() == Some(centre);
-    let mut unused_racks: BTreeSet<_> =
+    let mut unused_racks: SortedSet<_> =
         owners.iter().filter(|owner| is_there(owner)).map(|owner| &owner.rack).collect();
     let mut chosen = Vec::new();
     for place in clockwise.filter(|place| is_there(&owners[*place])) {

@@ -1,6 +1,5 @@
 //! What a broker reports about its cluster: brokers, controllers, defaults and topics.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -14,6 +13,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::abridged;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
@@ -55,7 +55,7 @@ const RELEASES: [(i16, &str); 12] = [
 ];
 const LEVEL_MAX: i16 = 33;
 
-type Members = BTreeMap<BrokerId, Peer>;
+type Members = SortedMap<BrokerId, Peer>;
 
 pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     let mut session = login::open(to.clone()).await?;

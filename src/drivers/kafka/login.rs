@@ -1,12 +1,12 @@
 //! Logs in with SASL: PLAIN or SCRAM.
 
-use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::{Endpoint, Login};
@@ -32,7 +32,7 @@ const ILLEGAL_STATE: i16 = 34;
 const AUTHENTICATION_FAILED: i16 = 58;
 
 /// The mechanism that has worked for each listener and user. Every other attempt costs a connection, and brokers log it.
-static WORKING: Mutex<BTreeMap<(SocketAddr, String), &str>> = Mutex::new(BTreeMap::new());
+static WORKING: Mutex<SortedMap<(SocketAddr, String), &str>> = Mutex::new(SortedMap::new());
 
 /// How an attempt has ended.
 enum Attempt {

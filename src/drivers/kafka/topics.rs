@@ -16,6 +16,7 @@ use kafka_protocol::messages::{
 };
 use quorate_harness::protocol::Key;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::{Cluster, is_numbered};
@@ -82,7 +83,7 @@ pub(super) async fn configs(
     kind: i8,
     names: &[String],
     keys: &[&str],
-) -> io::Result<BTreeMap<String, Configs>> {
+) -> io::Result<SortedMap<String, Configs>> {
     let resource = DescribeConfigsResource::default()
         .with_resource_type(kind)
         .with_configuration_keys(Some(keys.iter().map(|key| text(key)).collect()));

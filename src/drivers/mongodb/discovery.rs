@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind};
 use std::time::{Duration, Instant};
 
 use bson::{Bson, Document, Timestamp, doc};
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::MILLISECOND;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
@@ -129,7 +130,7 @@ impl Replies {
         let mut view = View::new("MongoDB", &self.version, text(hello, "me"));
         // Many sets have the same name, and their identifier is only in the configuration.
         let mut hosts: Vec<&str> = texts(hello, "hosts").collect();
-        hosts.sort_unstable();
+        hosts.stable_sort();
         view.cluster = format!("{name}/{}", hosts.join(","));
         view.rule = Some(FACTS.name);
         view.settings.insert("replicaSet".to_owned(), name.to_owned());

@@ -1,8 +1,8 @@
 //! What a server reports about itself, its source and its replicas.
 
-use std::collections::BTreeSet;
 use std::io;
 
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
@@ -137,13 +137,13 @@ fn replica(row: &Record) -> Peer {
 /// The replicas at the hosts of the threads that send the binary log. Nothing tells which thread serves which replica.
 fn locate(threads: &[Record], registered: Vec<Peer>) -> Vec<Peer> {
     let dumps = threads.iter().filter(|row| row.named(&["Command"]).starts_with("Binlog Dump"));
-    let hosts: BTreeSet<&str> = dumps.map(|row| client_host(row.named(&["Host"]))).collect();
+    let hosts: SortedSet<&str> = dumps.map(|row| client_host(row.named(&["Host"]))).collect();
     if let (Some(host), 1, false) = (hosts.first(), hosts.len(), registered.is_empty()) {
         let at_host =
             |peer: Peer| updated!(Peer { port: peer.port, ..Peer::new(&peer.id, "", host) });
         return registered.into_iter().map(at_host).collect();
     }
-    let ports: BTreeSet<Option<u16>> = registered.iter().map(|peer| peer.port).collect();
+    let ports: SortedSet<Option<u16>> = registered.iter().map(|peer| peer.port).collect();
     let port = ports.first().copied().flatten().filter(|_| ports.len() == 1);
     hosts.into_iter().map(|host| updated!(Peer { port, ..Peer::lead(host) })).collect()
 }

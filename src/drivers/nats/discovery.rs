@@ -4,10 +4,10 @@
 //! request for the statistics of the account. A server that is down only shows in the streams that it holds, and at the
 //! monitoring port, which also has the interval of syncs.
 
-use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
@@ -90,10 +90,10 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     if !view.cluster.is_empty() {
         let mut groups: Vec<&Json> = streams.iter().map(|stream| &stream["cluster"]).collect();
         groups.push(&status["meta_cluster"]);
-        let known: BTreeSet<&str> = groups.into_iter().flat_map(servers).collect();
+        let known: SortedSet<&str> = groups.into_iter().flat_map(servers).collect();
         view.is_partial = known.is_empty();
         let up = up(&to, &known).await;
-        let all: BTreeSet<&str> = up.iter().flatten().map(String::as_str).chain(known).collect();
+        let all: SortedSet<&str> = up.iter().flatten().map(String::as_str).chain(known).collect();
         for name in all.into_iter().filter(|name| *name != view.own) {
             let is_up = up.as_ref().map(|up| up.contains(name));
             view.members.push(updated!(Peer { is_up, ..Peer::new(name, name, "") }));
@@ -163,7 +163,7 @@ async fn list(
         let offline = page["offline"].as_object().into_iter().flat_map(|all| all.keys());
         let missing =
             items(&page["missing"]).filter_map(Json::as_str).chain(offline.map(String::as_str));
-        silent.extend(missing.collect::<BTreeSet<_>>().into_iter().map(str::to_owned));
+        silent.extend(missing.collect::<SortedSet<_>>().into_iter().map(str::to_owned));
         offset += page["limit"].as_u64().unwrap_or_default().max(1);
         if offset >= page["total"].as_u64().unwrap_or_default() {
             return Ok(());
@@ -172,8 +172,8 @@ async fn list(
 }
 
 /// The names of the servers of this cluster that have JetStream and answer; `None` if the user may not ask.
-async fn up(to: &Endpoint, expected: &BTreeSet<&str>) -> Option<BTreeSet<String>> {
-    let mut names = BTreeSet::new();
+async fn up(to: &Endpoint, expected: &SortedSet<&str>) -> Option<SortedSet<String>> {
+    let mut names = SortedSet::new();
     // The first connection may have been interrupted in the middle of a response.
     let collect = async {
         let mut server = Connection::open(to).await?;
@@ -249,7 +249,7 @@ pub(super) fn conclude(Discovered { merged, views, left_out, .. }: &mut Discover
             }
         }
     }
-    let intervals: Option<BTreeSet<&str>> = merged
+    let intervals: Option<SortedSet<&str>> = merged
         .members
         .iter()
         .map(|peer| view_of(peer)?.settings.get(SYNC_INTERVAL).map(String::as_str))

@@ -19,6 +19,7 @@ use hyper::Request as HttpRequest;
 use quorate_harness::client::KnownError;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{NodeId, Object};
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::http::Http;
 use quorate_knowledge::cluster::spec::ClusterSpec;
@@ -460,7 +461,7 @@ fn elected<'g>(cluster: &Cluster, group: &'g Json) -> Option<&'g str> {
 fn servers(group: &Json) -> Vec<&str> {
     let others = items(&group["replicas"]).filter_map(|replica| replica["name"].as_str());
     let mut all: Vec<&str> = others.chain(leader(group)).collect();
-    all.sort_unstable();
+    all.stable_sort();
     all.dedup();
     all
 }

@@ -313,6 +313,8 @@ impl Members<'_> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_harness::support::sorted::SortedSet;
+
     use super::*;
 
     fn peer(name: &str, application: &str, role: Role, is_up: Option<bool>) -> Peer {
@@ -345,7 +347,7 @@ mod tests {
         };
         let mut all = views.concat();
         all.extend(silent.iter().map(|name| peer(name, "", Role::Voter, Some(false))));
-        let mut names = std::collections::BTreeSet::new();
+        let mut names = SortedSet::new();
         all.retain(|peer| names.insert(peer.node.name.clone()));
         let views = views.iter().map(|members| (members[0].node.name.clone(), view(members)));
         let mut discovered = updated!(Discovered {

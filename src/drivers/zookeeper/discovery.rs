@@ -1,10 +1,10 @@
 //! What a server tells with the default settings: its status by `srvr`, and its ensemble in a znode.
 
-use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View, host_and_port};
 use quorate_knowledge::databases::zookeeper::server::ServerLine;
@@ -116,7 +116,7 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     if status.mode == "leader" {
         servers[own].peer.node.roles = vec![Role::Primary];
     }
-    let hosts: BTreeSet<&String> = servers.iter().map(|server| &server.address.0).collect();
+    let hosts: SortedSet<&String> = servers.iter().map(|server| &server.address.0).collect();
     let share_hosts = hosts.len() < servers.len();
     for Server { number, mut peer, .. } in servers {
         if share_hosts {
@@ -225,7 +225,7 @@ fn server(number: &str, value: &str) -> Option<Server> {
 pub(super) fn conclude(Discovered { merged, views, .. }: &mut Discovered) -> Result<(), String> {
     merged.settings.remove(ENSEMBLE);
     let ensembles = views.iter().filter_map(|(name, view)| {
-        let addresses: BTreeSet<&str> = view.settings.get(ENSEMBLE)?.split_whitespace().collect();
+        let addresses: SortedSet<&str> = view.settings.get(ENSEMBLE)?.split_whitespace().collect();
         // Two servers that have a wildcard for themselves only name each other.
         (addresses.len() > 1).then_some((name, addresses))
     });

@@ -259,10 +259,13 @@ impl Scheduler {
         self.give(to, Input::Message { from, message })
     }
 
-    fn find(&self, envelope: &Envelope) -> Result<usize, StepError> {
+    /// The position of a message on the wire.
+    pub(crate) fn find(&self, envelope: &Envelope) -> Result<usize, StepError> {
+        // Most messages differ in their link, which is compared without a call.
+        let Envelope { from, to, message } = envelope;
         self.wire
             .iter()
-            .position(|other| other == envelope)
+            .position(|other| other.from == *from && other.to == *to && other.message == *message)
             .ok_or(StepError("no such message is in flight"))
     }
 

@@ -7,6 +7,14 @@ pub trait StableSort<T> {
     /// Like [`slice::sort_by`].
     fn stable_sort_by(&mut self, compare: impl FnMut(&T, &T) -> Ordering);
 
+    /// Like [`slice::sort`].
+    fn stable_sort(&mut self)
+    where
+        T: Ord,
+    {
+        self.stable_sort_by(T::cmp);
+    }
+
     /// Like [`slice::sort_by_key`].
     fn stable_sort_by_key<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
         self.stable_sort_by(|one, other| key(one).cmp(&key(other)));

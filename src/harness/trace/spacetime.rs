@@ -227,7 +227,7 @@ impl<'k> Draftsman<'k> {
     fn place_on_wire(&self, step: &Step) -> Option<usize> {
         match step {
             Step::Deliver(envelope) | Step::Drop(envelope) | Step::Duplicate(envelope) => {
-                self.scheduler.wire().iter().position(|other| other == envelope)
+                self.scheduler.find(envelope).ok()
             }
             _ => None,
         }

@@ -141,7 +141,7 @@ impl Deployment {
                 behind.extend(sets.iter_mut().flat_map(|set| set.lagging.drain(..)));
             }
         }
-        behind.sort_unstable();
+        behind.stable_sort();
         behind.dedup();
         (healthy, behind)
     }

@@ -274,7 +274,7 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
             it.disks.iter().flat_map(|disk| it.instances.iter().map(move |name| (disk, name)))
         })
         .collect();
-    disks.sort();
+    disks.stable_sort();
     disks.dedup();
     let shared = disks.windows(2).find(|pair| pair[0].0 == pair[1].0).map(|pair| {
         let assumed = format!(

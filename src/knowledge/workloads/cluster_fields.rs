@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use quorate_harness::protocol::Configuration;
 use quorate_harness::quorum::Zone;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::toml_text::TomlText as _;
 use quorate_harness::support::wording::list;
@@ -148,7 +149,7 @@ pub(super) fn read(
             [] => vec![(String::new(), replicas.total())],
             centres => centres.to_vec(),
         };
-        spec.replicas.sort();
+        spec.replicas.stable_sort();
     }
     read_settings(file, system, existing, spec)?;
     servers::read(file, system, spec)

@@ -21,7 +21,6 @@ pub use located::{Found, PodFault, Search, current_context};
 pub use measure::{NodeLatencies, measure};
 pub use removal::{Leftover, remove_registers};
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -33,6 +32,7 @@ use std::{io, thread};
 use quorate_checker::Cancel;
 use quorate_harness::nemesis::{Change, Link};
 use quorate_harness::protocol::{NodeId, NodeSet};
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::text::without_middle;
 use quorate_harness::world::{Failovers, LiveError};
 use quorate_knowledge::cluster::PublishedPorts;
@@ -140,7 +140,7 @@ pub(super) struct ExistingNodes {
     identities: Identities,
     failovers: FailoverCount,
     guard: Guard,
-    faults: BTreeMap<(Effect, Target), Active>,
+    faults: SortedMap<(Effect, Target), Active>,
     /// Those that the last change has begun.
     new: Vec<(Effect, Target)>,
     /// Commands that wait for others on the same node, in order.
@@ -150,7 +150,7 @@ pub(super) struct ExistingNodes {
     /// The numbers of the faults that were not seen to take effect.
     unconfirmed: Vec<usize>,
     /// The effects that were seen.
-    confirmed: BTreeSet<Effect>,
+    confirmed: SortedSet<Effect>,
     failure: Option<LiveError>,
     has_failed: bool,
     /// Removes the registers if the harness dies; `None` if this process has not created them.
@@ -202,13 +202,13 @@ impl ExistingNodes {
             cluster,
             requests,
             log,
-            faults: BTreeMap::new(),
+            faults: SortedMap::new(),
             waiting: Vec::new(),
             running: Vec::new(),
             new: Vec::new(),
             checks: Vec::new(),
             unconfirmed: Vec::new(),
-            confirmed: BTreeSet::new(),
+            confirmed: SortedSet::new(),
             failure: None,
             has_failed: false,
             cleaner,

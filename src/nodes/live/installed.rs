@@ -17,7 +17,6 @@ mod upkeep;
 
 pub use slow_disks::can_slow_disks;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,6 +30,7 @@ use quorate_harness::promise::Hazards;
 use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::simulator::NetworkSettings;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::world::servers::{Servers, Setup};
 use quorate_harness::world::{LiveError, each};
 use quorate_knowledge::cluster::endpoint::{Access, Login};
@@ -582,7 +582,7 @@ impl Hosts for Installed {
     fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
         // New rules count from zero.
         for (number, cut) in std::mem::take(&mut self.cuts) {
-            let receivers: BTreeSet<NodeId> = cut.iter().map(|(_, to)| *to).collect();
+            let receivers: SortedSet<NodeId> = cut.iter().map(|(_, to)| *to).collect();
             let mut dropped = receivers.into_iter().map(|node| self.netns.has_dropped(node));
             if dropped.find(|dropped| !matches!(dropped, Ok(false))).transpose()?.is_some() {
                 self.unconfirmed.retain(|other| *other != number);

@@ -4,7 +4,6 @@
 //! Nodes write to their own files, which a thread follows. With a pipe in between, a slow reader would stall a node, and a
 //! kill of Quorate would lose its last lines.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, BufWriter, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
@@ -12,6 +11,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 
 use super::hosts::LOGS;
@@ -93,7 +93,7 @@ impl MergedLog {
         let clock = WallClock(Instant::now(), UNIX_EPOCH.elapsed().unwrap_or_default());
         let out = BufWriter::new(File::create(run.join(MERGED_LOG))?);
         let mut writer =
-            Writer { dir: cluster.join(LOGS), logs: BTreeMap::new(), out, clock, began: None };
+            Writer { dir: cluster.join(LOGS), logs: SortedMap::new(), out, clock, began: None };
         // What is there already is from an earlier attempt to start the cluster.
         writer.list();
         writer.logs.values_mut().try_for_each(|log| log.file.seek(SeekFrom::End(0)).map(drop))?;
@@ -131,7 +131,7 @@ impl Drop for MergedLog {
 struct Writer {
     dir: PathBuf,
     /// By source.
-    logs: BTreeMap<String, Followed>,
+    logs: SortedMap<String, Followed>,
     out: BufWriter<File>,
     clock: WallClock,
     began: Option<Instant>,

@@ -1,6 +1,5 @@
 //! The result of a run as plain text, wrapped to the width of the terminal.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
@@ -9,6 +8,7 @@ use quorate_harness::program::Interface;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::plural;
 use quorate_harness::world::{Failovers, Traffic, WorldKind};
@@ -515,7 +515,7 @@ pub fn other_violations(others: &[(String, NamedAnomaly)]) -> String {
         let _ = writeln!(out, "  key {key}: {anomaly}");
     }
     if !rest.is_empty() {
-        let mut counts: BTreeMap<NamedAnomaly, u64> = BTreeMap::new();
+        let mut counts: SortedMap<NamedAnomaly, u64> = SortedMap::new();
         for (_, anomaly) in rest {
             let anomaly = if anomaly.is_zombie_read { NamedAnomaly::ZOMBIE_READ } else { *anomaly };
             *counts.entry(anomaly).or_default() += 1;
@@ -530,7 +530,7 @@ pub fn other_violations(others: &[(String, NamedAnomaly)]) -> String {
 
 /// The kinds of anomalies, as the end of a sentence on the verdict.
 fn kinds(result: &Judged, is_allowed: bool) -> String {
-    let all: BTreeSet<NamedAnomaly> = result
+    let all: SortedSet<NamedAnomaly> = result
         .violations
         .iter()
         .map(|violation| result.symptoms.anomaly_on(&violation.key, violation.anomaly))

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_runs::judge::Outcomes;
 use quorate_runs::timing::Quantiles;
@@ -61,7 +62,7 @@ fn head(both: [&Entry; 2]) -> Markup {
 fn differences(left: &Entry, right: &Entry) -> Markup {
     let [a, b] = [left, right].map(settings);
     let names: Vec<&String> =
-        a.keys().chain(b.keys()).collect::<std::collections::BTreeSet<_>>().into_iter().collect();
+        a.keys().chain(b.keys()).collect::<SortedSet<_>>().into_iter().collect();
     let differing: Vec<&&String> =
         names.iter().filter(|name| a.get(**name) != b.get(**name)).collect();
     let alike = names.len() - differing.len();
@@ -86,7 +87,7 @@ fn differences(left: &Entry, right: &Entry) -> Markup {
 
 /// All settings of a workload by their full names, such as `cluster.nodes`.
 fn settings(entry: &Entry) -> BTreeMap<String, String> {
-    let mut settings = BTreeMap::new();
+    let mut settings = SortedMap::new();
     let text = std::fs::read_to_string(entry.dir.file("workload.toml")).unwrap_or_default();
     if entry.workload.is_some()
         && let Ok(table) = text.parse::<toml::Table>()

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use quorate_checker::Verdict;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_knowledge::workloads::{File as WorkloadFile, RunSpec};
 use quorate_runs::judge::Mark;
 use quorate_runs::store::{RunDir, RunInfo, Status};
@@ -107,7 +108,7 @@ impl RunIndex {
             .flatten()
             .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
             .collect();
-        names.sort_unstable_by(|a, b| b.cmp(a));
+        names.stable_sort_by(|a, b| b.cmp(a));
         names
     }
 
@@ -176,7 +177,7 @@ impl RunIndex {
     pub(super) fn files(&self, run: &str) -> Vec<(String, u64)> {
         let mut files = Vec::new();
         self.walk(run, "", 0, &mut files);
-        files.sort();
+        files.stable_sort();
         files
     }
 

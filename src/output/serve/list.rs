@@ -1,8 +1,7 @@
 //! The list of runs, with filters.
 
-use std::collections::BTreeMap;
-
 use maud::{Markup, html};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
 use quorate_knowledge::workloads::RunSpec;
 
@@ -137,7 +136,7 @@ fn filter_form(entries: &[Entry], filters: &Filters) -> Markup {
     }
 }
 
-fn choice(name: &str, counts: &BTreeMap<&str, usize>, chosen: &str) -> Markup {
+fn choice(name: &str, counts: &SortedMap<&str, usize>, chosen: &str) -> Markup {
     html! {
         label { (name) " "
             select name=(name) {

@@ -251,7 +251,7 @@ pub fn rank(
         }
         missed.extend((is_slow(reads) || is_slow(writes)).then_some(Missed::Latency));
         missed.extend(is_stale.then_some(Missed::Staleness));
-        missed.sort_unstable();
+        missed.stable_sort();
         missed.dedup();
         Ranked { candidate: place, reads, writes, mean, staleness, missed }
     };

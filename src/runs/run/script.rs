@@ -7,6 +7,7 @@ use quorate_checker::Verdict;
 use quorate_harness::client::{Operation, classify};
 use quorate_harness::nemesis::{Change, Directions, Fault, FaultKind, Targets};
 use quorate_harness::scheduler::{Script, ScriptRun, Step, TakenStep};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::Recording;
 use quorate_harness::world::Completion;
@@ -41,7 +42,7 @@ fn record(
     script_run: &ScriptRun,
     mut recorder: Recorder<'_>,
 ) -> Result<Run, RecordError> {
-    let mut under_way: BTreeMap<u32, (Operation, Nanos)> = BTreeMap::new();
+    let mut under_way: SortedMap<u32, (Operation, Nanos)> = SortedMap::new();
     let (mut faults, mut asked) = (Faults::default(), BTreeMap::new());
     for TakenStep { at, step, completions } in &script_run.steps {
         if let Step::Begin { process, operation, node } | Step::Ask { process, operation, node } =

@@ -3,12 +3,13 @@
 mod clocks;
 mod faults;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use quorate_checker::{
     Datum, Event, EventKind, KeyResult, Outcome, Process, ReadError, Value, Verdict,
 };
 use quorate_harness::protocol::NODE_COUNT_MAX;
+use quorate_harness::support::sorted::SortedMap;
 use rustc_hash::FxHashMap;
 
 use self::clocks::Clocks;
@@ -125,7 +126,7 @@ pub struct Builder {
     last_of_client: Option<i64>,
     /// Positions of the completions; `None` for pending operations.
     ends: Vec<Option<u32>>,
-    open: BTreeMap<u32, usize>,
+    open: SortedMap<u32, usize>,
     process_numbers: FxHashMap<u32, u32>,
     lane_count: u32,
     /// Lanes of retired processes, in the order in which they became free.

@@ -2,6 +2,7 @@
 
 use quorate_harness::client::Action;
 use quorate_harness::protocol::Object;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::workloads::{Caveats, Expectation, Experiments, NamedAnomaly, RunSpec};
 
@@ -24,7 +25,7 @@ pub fn caveats_of_run(
     let mut anomalies = NamedAnomaly::names(
         result.violations.iter().map(|found| result.symptoms.anomaly_on(&found.key, found.anomaly)),
     );
-    anomalies.sort_unstable();
+    anomalies.stable_sort();
     if !anomalies.is_empty() {
         caveats.found.push(anomalies.join(", "));
     }

@@ -286,7 +286,7 @@ impl<'a> Members<'a> {
                 }
                 None => node.roles.push(role),
             }
-            node.roles.sort_unstable();
+            node.roles.stable_sort();
             if origins.role == Origin::Assumed {
                 node.origins.role = Origin::Assumed;
             }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::list;
 use serde::{Deserialize, Serialize};
 
@@ -164,7 +165,7 @@ pub(super) fn extended(text: &str, report: &Report, reason: &str) -> String {
     let mut accept: Vec<Entry> =
         report.open(Level::Error).chain(report.open(Level::Unknown)).map(of_finding).collect();
     accept.extend(matches!(report.gate(), Gate::NoCluster).then(|| entry(".", NO_CLUSTER)));
-    accept.sort();
+    accept.stable_sort();
     accept.dedup();
     if accept.is_empty() {
         return text.to_owned();

@@ -11,6 +11,7 @@ mod findings;
 mod fixes;
 mod key;
 
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedSet;
 use rayon::prelude::*;
 use serde::Serialize;
@@ -211,7 +212,7 @@ impl Report {
 
     /// Joins the findings that only differ in their datasets, and gives all paths as the user would type them.
     fn tidy(&mut self, checkout: &Checkout) {
-        self.findings.sort();
+        self.findings.stable_sort();
         self.findings.dedup_by(|next, kept| {
             let is_same =
                 (&next.state, &next.path, next.line, &next.cluster, &next.text, &next.fix)
@@ -220,13 +221,13 @@ impl Report {
                 kept.datasets.append(&mut next.datasets);
                 kept.deployed_by.append(&mut next.deployed_by);
                 for list in [&mut kept.datasets, &mut kept.deployed_by] {
-                    list.sort();
+                    list.stable_sort();
                     list.dedup();
                 }
             }
             is_same
         });
-        self.skipped.sort();
+        self.skipped.stable_sort();
         self.skipped.dedup();
         let mut seen = SortedSet::new();
         self.notes.retain(|note| seen.insert(note.clone()));

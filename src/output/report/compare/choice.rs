@@ -2,6 +2,7 @@
 
 use std::ops::Deref;
 
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::percent_as_option;
 use quorate_knowledge::databases::settings::{DatabaseSetting, Value};
@@ -267,7 +268,7 @@ impl ChoiceReport<'_> {
         let mut zones: Vec<(Nanos, &str)> = zones
             .filter_map(|(zone, seen)| Some((times(seen).quantile(0.5)?, zone.name.as_str())))
             .collect();
-        zones.sort_unstable();
+        zones.stable_sort();
         match zones[..] {
             [(least, near), .., (most, far)] if most - least > least / 10 => {
                 Some(format!("{} ({near}) to {} ({far})", show(least), show(most)))

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use quorate_harness::protocol::Configuration;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording;
 use quorate_runs::campaigns::compare::verdict::Group;
 use quorate_runs::campaigns::compare::{Point, Scenario};
@@ -81,7 +82,7 @@ impl ComparisonReport<'_> {
         [|config: &Configuration| config.r, |config: &Configuration| config.w].map(|size| {
             let mut sizes: Vec<u16> =
                 group.rows.iter().map(|row| size(&self.plan.rows[*row].workload.config)).collect();
-            sizes.sort_unstable();
+            sizes.stable_sort();
             sizes.dedup();
             sizes
         })

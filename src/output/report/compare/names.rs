@@ -16,7 +16,7 @@ impl ComparisonReport<'_> {
     pub(super) fn condition(&self, scenario: Scenario) -> String {
         let victims = self.results.victims.iter().filter(|(other, _)| *other == scenario);
         let mut victims: Vec<&str> = victims.map(|(_, name)| name.as_str()).collect();
-        victims.sort_unstable();
+        victims.stable_sort();
         victims.dedup();
         let victim = if victims.is_empty() { "one node".to_owned() } else { victims.join(" or ") };
         let about = scenario.about(self.plan.is_real().then_some(&victim));
@@ -34,7 +34,7 @@ impl ComparisonReport<'_> {
         let Some(row) = self.plan.rows.first() else { return Vec::new() };
         let mut facts = vec![("cluster", self.cluster(row))];
         let mut placements: Vec<String> = self.plan.rows.iter().filter_map(placement).collect();
-        placements.sort_unstable();
+        placements.stable_sort();
         placements.dedup();
         facts.extend(placements.into_iter().map(|placement| ("nodes", placement)));
         facts.extend(

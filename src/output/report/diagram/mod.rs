@@ -4,6 +4,7 @@ mod boxes;
 
 use maud::{Markup, html};
 use quorate_harness::support::escape;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::explain::{Diagram, Group, Ruled};
 use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Rules, some_of};
@@ -134,10 +135,10 @@ impl Drawn<'_> {
             json!([reads.to_json(), writes.to_json(), holders.to_json()]).to_string()
         };
         // Thousands of topics have only a few kinds of rules.
-        let mut kinds = std::collections::BTreeMap::<String, Vec<&str>>::new();
+        let mut kinds = SortedMap::<String, Vec<&str>>::new();
         for Ruled { name, rules: all, is_only_needed } in datasets {
             let of_region = |(region, all): &(String, Vec<Rules>)| {
-                let distinct: std::collections::BTreeSet<String> = all.iter().map(rules).collect();
+                let distinct: SortedSet<String> = all.iter().map(rules).collect();
                 json!({ "region": region, "rules": distinct })
             };
             let clients: Vec<Value> = all.by_clients.iter().map(of_region).collect();

@@ -1,10 +1,11 @@
 //! Campaigns as a self-contained page without scripts: the latest night, the trend, and each counterexample.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use maud::{Markup, html};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_knowledge::workloads::File;
 use quorate_runs::campaigns::nightly::{Finding, Night, Saved, Sightings, Trend, sightings};
@@ -128,7 +129,7 @@ fn source(nights: &[Night]) -> String {
         ([], _) => "All runs were simulated.".to_owned(),
         (_, []) => "All runs were on real nodes.".to_owned(),
         _ => {
-            let names: BTreeSet<&str> = real.iter().map(|it| it.name.as_str()).collect();
+            let names: SortedSet<&str> = real.iter().map(|it| it.name.as_str()).collect();
             let names = fit_line(&Vec::from_iter(names).join(", "));
             format!(
                 "These workloads ran on real nodes: {names}. The other workloads were simulated."

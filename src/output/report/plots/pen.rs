@@ -1,6 +1,7 @@
 //! The colour and the width of each series, in files and in the page.
 
 use quorate_checker::Outcome;
+use quorate_harness::support::sort::StableSort as _;
 
 use super::{Plot, Series};
 use crate::report::chart::{Colour, places};
@@ -28,7 +29,7 @@ impl Plot {
     /// The pen of each series.
     pub(super) fn pens(&self) -> Vec<Pen> {
         let mut functions: Vec<&str> = self.series.iter().filter_map(Series::function).collect();
-        functions.sort_unstable();
+        functions.stable_sort();
         functions.dedup();
         let shades = places(&functions, &["read", "write"], NESTED.len());
         let pen = |(place, series): (usize, &Series)| {

@@ -289,7 +289,7 @@ impl Tally {
     pub(super) fn new_in(&self, trial: u64, covered: &FxHashSet<u64>) -> Vec<u64> {
         let is_new = |what: &&u64| self.coverage.first.get(what).is_none_or(|first| trial < *first);
         let mut new: Vec<u64> = covered.iter().filter(is_new).copied().collect();
-        new.sort_unstable();
+        new.stable_sort();
         new
     }
 

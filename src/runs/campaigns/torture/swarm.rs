@@ -11,6 +11,7 @@ use quorate_harness::promise::{Condition, data_centre_guarantees, promise, survi
 use quorate_harness::protocol::NodeId;
 use quorate_harness::simulator::NetworkSettings;
 use quorate_harness::support::rng::{Rng, Seed};
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_knowledge::workloads::{Expectation, RunSpec, Schedule};
 use rand::RngExt as _;
@@ -189,7 +190,7 @@ fn draw_permanent_faults(workload: &mut RunSpec, rng: &mut Rng) {
         nodes.remove(rng.random_range(0..nodes.len().min(workload.clients.count as usize)));
         nodes.shuffle(rng);
         nodes.truncate(survived_for_good(&workload.config).into());
-        nodes.sort_unstable();
+        nodes.stable_sort();
         workload.clients.recovery_without = nodes;
     }
     if !workload.clients.recovery_without.is_empty() {

@@ -5,6 +5,7 @@ use std::process::Command;
 use std::{env, fs, io};
 
 use quorate_checker::Cancel;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::world::NotFound;
 
 use super::facts::{Program, SystemInfo};
@@ -111,7 +112,7 @@ impl SystemInfo {
             // The machine may have a Java that fits, but not Debian's package of it.
             packages.extend(self.packages.iter().filter(|package| **package != java::PACKAGE));
         }
-        packages.sort_unstable();
+        packages.stable_sort();
         packages.dedup();
         apt::install(self.name, &packages, cancel)?;
         if let Some(source) = source {

@@ -6,6 +6,8 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::{env, fs};
 
+use quorate_harness::support::sort::StableSort as _;
+
 use super::{SystemInfo, find, named};
 
 pub(super) const JAVA: &str = "java";
@@ -40,7 +42,7 @@ fn candidates() -> Vec<PathBuf> {
     homes.extend(
         fs::read_dir("/usr/lib/jvm").into_iter().flatten().flatten().map(|entry| entry.path()),
     );
-    homes.sort_unstable();
+    homes.stable_sort();
     let homes =
         env::var_os("JAVA_HOME").map(PathBuf::from).into_iter().chain(homes.into_iter().rev());
     find::path(JAVA).into_iter().chain(homes.map(|home| home.join("bin/java"))).collect()

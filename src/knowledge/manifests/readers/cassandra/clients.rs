@@ -2,6 +2,7 @@
 //!
 //! Each key of the driver is evaluated, harmless, or an unknown.
 
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::list;
 
 use super::transactions;
@@ -220,7 +221,7 @@ pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> 
     let regions = deployment.topology.zones(Domain::Region).names;
     let mut known: Vec<&str> =
         deployment.topology.nodes.iter().map(|node| node.region.as_str()).collect();
-    known.sort_unstable();
+    known.stable_sort();
     known.dedup();
     let fits = |group: &Group<'_>| {
         group

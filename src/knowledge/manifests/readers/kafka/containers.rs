@@ -124,7 +124,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             .or(setting(process, "controller.quorum.bootstrap.servers"))
             .or(setting(process, "zookeeper.connect"));
         let mut hosts: Vec<String> = list.text().split(',').map(|it| host(it).to_owned()).collect();
-        hosts.sort();
+        hosts.stable_sort();
         if process.shares_host {
             return list.text().split(',').min().unwrap_or_default().to_owned();
         }

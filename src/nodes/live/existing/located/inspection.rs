@@ -62,7 +62,8 @@ impl Found {
             .map(|node| node.name.clone())
             .filter(|name| views.iter().all(|(answering, _)| answering != name))
             .collect();
-        let stopped = self.stopped.nodes.union(&self.stopped.helpers).count();
+        let only_helpers = self.stopped.helpers.difference(&self.stopped.nodes);
+        let stopped = self.stopped.nodes.len() + only_helpers.count();
         if stopped > nodes().filter(|node| node.is_down).count() && !silent.is_empty() {
             merged.knowledge.unknowns.push(Unknown::new(
                 "the members that did not answer are up",

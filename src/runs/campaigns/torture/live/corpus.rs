@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedMap;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
@@ -105,7 +106,7 @@ impl Corpus {
             Some(_) => {}
             None => self.kept.push(new),
         }
-        self.kept.sort_by(|one, other| other.weight().total_cmp(&one.weight()));
+        self.kept.stable_sort_by(|one, other| other.weight().total_cmp(&one.weight()));
         self.kept.truncate(KEPT_MAX);
     }
 

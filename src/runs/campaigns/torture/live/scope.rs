@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use quorate_harness::promise::Condition;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::RunSpec;
 
@@ -50,7 +51,7 @@ impl Scope {
                 scope.cut_off.push(folder.path());
             }
         }
-        scope.cut_off.sort();
+        scope.cut_off.stable_sort();
         let mut schedules = Schedules::read(&store.file("")).ok()?;
         let seen = &schedules.of(&base.name).seen;
         Some(Self { logged: (seen.templates.len() as u64, seen.sequences.len() as u64), ..scope })

@@ -8,6 +8,7 @@ use std::{fmt, fs, thread};
 
 use anyhow::{Context as _, Result};
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, remove_fault, sequences};
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::SECOND;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::workloads::{Audit, RunSpec};
@@ -205,7 +206,7 @@ fn halves(faults: &[FaultSchedule]) -> Vec<Vec<FaultSchedule>> {
         turn.iter().map(|fault| (!fault.kind.changes_state, fault.kind.name)).collect::<Vec<_>>()
     };
     let mut sorts: Vec<_> = turns.iter().map(|turn| kinds(turn)).collect();
-    sorts.sort_unstable();
+    sorts.stable_sort();
     sorts.dedup();
     let is_in_first = |place: usize| {
         if sorts.len() > 1 {

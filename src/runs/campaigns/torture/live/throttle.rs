@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
@@ -40,7 +41,7 @@ impl Throttle {
     pub(super) fn note_run(&mut self, workload: usize, took: Duration, load_time: Nanos) {
         let overheads = self.overheads.entry(workload).or_default();
         overheads.push((took.as_nanos() as i64).saturating_sub_unsigned(load_time));
-        overheads.sort_unstable();
+        overheads.stable_sort();
     }
 
     /// Adapts the number of clusters after a run. Returns whether the machine is overloaded.

@@ -1,5 +1,6 @@
 //! What the text of a finding takes from the merged log of its run.
 
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::Nanos;
@@ -83,7 +84,7 @@ impl Timeline {
         });
         let mut chosen: Vec<_> =
             all.into_iter().take(WARNINGS_MAX).map(|(.., at, line)| (*at, line.as_str())).collect();
-        chosen.sort_unstable();
+        chosen.stable_sort();
         chosen
     }
 

@@ -1,11 +1,10 @@
 //! After the final reads, compares the nodes by reading one object through each of them. The final reads may have
 //! used only two nodes for an object, and may have given up a node that returned errors.
 
-use std::collections::BTreeMap;
-
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response, Version};
 use quorate_harness::protocol::{Key, NodeId, NodeSet};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::World;
 use quorate_knowledge::workloads::Target;
@@ -18,7 +17,7 @@ use crate::timing::{Absence, Disagreement};
 const PAUSE_MOST: Nanos = 2 * SECOND;
 
 /// How each node has answered.
-type Responses = BTreeMap<NodeId, (EventKind, Response)>;
+type Responses = SortedMap<NodeId, (EventKind, Response)>;
 
 /// One read of an object through each of some nodes.
 struct Round {
@@ -160,7 +159,7 @@ fn round(
         left[usize::from(node) % workers].push(node);
     }
     let action = Action::read_of(runner.workload.clients.registers.object);
-    let mut round = Round { read: Operation { key, action }, left, responses: BTreeMap::new() };
+    let mut round = Round { read: Operation { key, action }, left, responses: SortedMap::new() };
     // Each read ends with the timeout of its client at the latest.
     runner.carry_out(&mut round, Nanos::MAX, watch)?;
     Ok((!runner.has_stopped()).then_some(round.responses))

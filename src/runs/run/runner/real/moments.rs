@@ -3,12 +3,13 @@
 //! The first time that a fault waits for a learned line is a rehearsal: it only notes what the nodes of each role log. For
 //! example, a compaction may log "compacting" and "compacted". Later faults after a compaction each wait for one of the two.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use quorate_harness::nemesis::{After, CueOutcome, CuedStep, FaultSchedule, NodeRole, Trigger};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::rng::{Rng, Seed};
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_harness::world::World;
 use quorate_knowledge::workloads::RunSpec;
@@ -52,14 +53,14 @@ struct Wait {
     goal: Goal,
     until: Nanos,
     /// The matching files of each node at the last look.
-    files: BTreeMap<NodeId, Vec<PathBuf>>,
+    files: SortedMap<NodeId, Vec<PathBuf>>,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Moments {
     /// The templates from before the first fault.
-    ordinary: Option<BTreeSet<String>>,
-    learned: BTreeMap<Occasion, Vec<LearnedLine>>,
+    ordinary: Option<SortedSet<String>>,
+    learned: SortedMap<Occasion, Vec<LearnedLine>>,
     waits: Vec<Wait>,
     look_at: Nanos,
     /// For each line or file that the workload names, whether a fault has struck at it.
@@ -83,7 +84,7 @@ impl Moments {
         let named = directions().filter_map(|own| own.cue.as_ref()?.trigger.as_ref());
         Some(Box::new(Self {
             ordinary: None,
-            learned: BTreeMap::new(),
+            learned: SortedMap::new(),
             waits: Vec::new(),
             look_at: 0,
             named: named.map(|trigger| (trigger.field().1.to_owned(), false)).collect(),
@@ -205,7 +206,7 @@ pub(in crate::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nan
         role: fault.directions.role,
         goal,
         until,
-        files: BTreeMap::new(),
+        files: SortedMap::new(),
     });
     moments.look_at = now;
     true

@@ -3,12 +3,11 @@
 //! In doubt, a node counts as reachable. It does if it ran at any moment of the operation, and if any chain of links led to it, in
 //! either direction.
 
-use std::collections::BTreeSet;
-
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::{Change, Link, StoreEvent};
 use quorate_harness::protocol::{NodeId, NodeSet, Object};
 use quorate_harness::runbook::Runbook;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_knowledge::workloads::{RunSpec, Target};
 
@@ -24,7 +23,7 @@ const SIGNAL_TIME: Nanos = 100 * MILLISECOND;
 struct State {
     /// The nodes that are down or paused.
     absent: NodeSet,
-    cuts: BTreeSet<Link>,
+    cuts: SortedSet<Link>,
 }
 
 #[derive(Debug, Clone)]
@@ -193,7 +192,7 @@ mod tests {
         for seed in 0..3000 {
             let rng = &mut Seed(seed).fork("reach");
             let (mut reach, mut paused, mut cuts) =
-                (Reach::of(N, [2, 2]), BTreeSet::new(), BTreeSet::new());
+                (Reach::of(N, [2, 2]), SortedSet::new(), SortedSet::new());
             let (begun, mut informed) = (rng.random_range(8..12), NodeSet::from_iter([0]));
             for second in 0..12 {
                 let (one, other) = (rng.random_range(0..N), rng.random_range(1..N));

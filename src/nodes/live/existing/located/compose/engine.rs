@@ -1,10 +1,10 @@
 //! Docker or Podman, through its command line.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use serde_json::Value as Json;
 
 use super::super::recognise::{Container, is_about_roles, word};
@@ -130,7 +130,7 @@ fn config_files(labels: &Json) -> Vec<PathBuf> {
 impl Engine {
     /// The first engine that works, or the one of this name.
     pub(super) fn find(wanted: Option<&str>) -> Result<Self, String> {
-        let mut problems = BTreeMap::new();
+        let mut problems = SortedMap::new();
         for (name, compose) in
             ENGINES.into_iter().filter(|(name, _)| wanted.is_none_or(|it| it == *name))
         {
@@ -181,11 +181,11 @@ impl Engine {
     }
 
     /// All resources that pass these filters.
-    pub(super) fn resources(self, filters: &[&str]) -> Result<BTreeSet<Resource>, String> {
+    pub(super) fn resources(self, filters: &[&str]) -> Result<SortedSet<Resource>, String> {
         let names = |kind| run(&[self.name, kind, "ls", "--format={{.Name}}"], filters);
         // Docker has no pods, but `docker` may be another name for Podman.
         let pods = run(&[self.name, "pod", "ps", "-q", "--no-trunc"], filters).unwrap_or_default();
-        let mut all = BTreeSet::new();
+        let mut all = SortedSet::new();
         for (kind, names) in
             [("volume", names("volume")?), ("network", names("network")?), ("pod", pods)]
         {
