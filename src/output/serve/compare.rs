@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_runs::judge::Outcomes;
 use quorate_runs::timing::Quantiles;
@@ -87,7 +87,7 @@ fn differences(left: &Entry, right: &Entry) -> Markup {
 
 /// All settings of a workload by their full names, such as `cluster.nodes`.
 fn settings(entry: &Entry) -> BTreeMap<String, String> {
-    let mut settings = SortedMap::new();
+    let mut settings = BTreeMap::new();
     let text = std::fs::read_to_string(entry.dir.file("workload.toml")).unwrap_or_default();
     if entry.workload.is_some()
         && let Ok(table) = text.parse::<toml::Table>()
