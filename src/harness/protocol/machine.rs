@@ -1,4 +1,4 @@
-//! The interface between protocols and their drivers: inputs, effects, and the trait of a protocol.
+//! The interface between protocols and the worlds that run them: inputs, effects, and the trait of a protocol.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -45,7 +45,7 @@ impl Input {
     }
 }
 
-/// An action that the driver must perform for a node.
+/// An action that the world must perform for a node.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Effect {
     /// Send a message to another node.
@@ -70,7 +70,7 @@ pub enum Effect {
         /// The answer.
         reply: ClientReply,
     },
-    /// Report [`Input::Timer`] after a delay between `after` and `after + spread`. The driver chooses it, since
+    /// Report [`Input::Timer`] after a delay between `after` and `after + spread`. The world chooses it, since
     /// protocols have no randomness. A crash cancels the timer.
     SetTimer {
         /// The minimum delay, in nanoseconds.

@@ -1,7 +1,7 @@
 //! The replication protocols as sans-I/O state machines, which turn inputs into effects.
 //!
 //! A [`Node`] is both a replica and a coordinator. [`Node::handle`] takes one [`Input`] at a local time and outputs
-//! [`Effect`]s, all of which the driver performs before the next input. There are no clocks, threads, sockets or
+//! [`Effect`]s, all of which the world performs before the next input. There are no clocks, threads, sockets or
 //! randomness here: the simulator and live nodes run the same code.
 //!
 //! Each protocol is a file or folder with its state machine, its own settings, its guarantee and its mutants, and a row
