@@ -111,6 +111,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
                 ));
                 return Ok(Exit::NotAsExpected);
             }
+            earlier.write_for_ci(&args.outcome.ci);
             let night = &earlier.concluded.night;
             super::print_aside(&format!("{}: {}", night.about.started, night.headline));
             worst = worst.or_worse(Exit::of_headline(&night.headline));

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Error, Result};
+use anyhow::{Context as _, Error, Result};
 use clap::Args;
 use quorate_checker::Cancel;
 use quorate_harness::support::escape::markdown_block;
@@ -21,6 +21,7 @@ use quorate_runs::compat::json::to_json;
 use quorate_runs::judge::Mark;
 use serde_json::{Value as Json, json};
 
+use super::files::{Provisional, after_verdict};
 use super::interrupt::Interrupt;
 use super::next::{Next, ended_on_screen};
 use super::nights::{Nights, NightsArgs};
@@ -57,6 +58,8 @@ pub(super) struct Outcome {
     pub(super) is_interrupted: bool,
     /// Whether its store had all its runs before this command.
     pub(super) is_repeated: bool,
+    /// The Markdown of its result before shrinking.
+    pub(super) provisional: Option<Provisional>,
 }
 
 /// The first error in saving a campaign whose runs have ended. It waits, so that a full disk cannot hide a finding.
@@ -101,6 +104,7 @@ impl Outcome {
             unsaved,
             is_interrupted,
             is_repeated: false,
+            provisional: None,
         }
     }
 
@@ -115,7 +119,8 @@ impl Outcome {
             return Ok(());
         }
         let concluded = campaign.conclude(&nights.memory(&campaign.dir)?, no_time())?;
-        write_for_ci(ci, campaign, &concluded, &campaign.dir.join(FINDINGS), "");
+        let [junit, markdown] = for_ci(campaign, &concluded, &campaign.dir.join(FINDINGS), "");
+        self.provisional = ci.write_provisional(&junit, &markdown);
         // If the disk is full, the final result reports that.
         let _ = self.store.save("result.json", &to_json(&result_json(campaign, &concluded.night))?);
         let _ = concluded.save_preliminary_summary(&campaign.dir);
@@ -225,14 +230,8 @@ fn result_json(Campaign { manifest, tally, .. }: &Campaign, night: &Night) -> Js
     json
 }
 
-/// Writes JUnit XML and Markdown. `folder` has the saved findings, and `tested` is plain text.
-fn write_for_ci(
-    ci: &CiArgs,
-    campaign: &Campaign,
-    concluded: &Concluded,
-    folder: &Path,
-    tested: &str,
-) {
+/// JUnit XML and Markdown. `folder` has the saved findings, and `tested` is plain text.
+fn for_ci(campaign: &Campaign, concluded: &Concluded, folder: &Path, tested: &str) -> [String; 2] {
     let saved = concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
     let report = NightReport { night: &concluded.night, saved: &saved, folder };
     let markdown = if concluded.remembers {
@@ -242,13 +241,29 @@ fn write_for_ci(
             + &report.details()
     };
     let tested = if tested.is_empty() { String::new() } else { markdown_block(tested) };
-    ci.write(&report.junit(), &(markdown + &tested));
+    [report.junit(), markdown + &tested]
 }
 
 impl Reported {
     /// Whether all its files were written.
     pub(super) fn is_saved(&self) -> bool {
         self.outcome.unsaved.is_empty()
+    }
+
+    /// Writes JUnit XML and Markdown, in place of those from before shrinking.
+    pub(super) fn write_for_ci(&mut self, ci: &CiArgs) {
+        let tested = self.tested().whole();
+        let [junit, markdown] =
+            for_ci(&self.outcome.campaign, &self.concluded, &self.findings, &tested);
+        // In this order, a kill leaves both summaries rather than none.
+        ci.write(&junit, &markdown);
+        if let Some(provisional) = self.outcome.provisional.take() {
+            after_verdict("writing", || {
+                provisional
+                    .withdraw()
+                    .context("cannot remove the provisional result from --markdown")
+            });
+        }
     }
 
     /// Prunes the archive and writes its page, if the campaign was added to one. The stores `in_use` stay.
@@ -425,18 +440,12 @@ impl OutcomeArgs {
         is_detailed: bool,
         next: &dyn Fn(&Campaign, Retyped) -> Option<Next>,
     ) -> Result<Exit> {
+        reported.write_for_ci(&self.ci);
         let night = &reported.concluded.night;
         let exit = Exit::of_headline(&night.headline);
         let saved =
             reported.concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
         let report = NightReport { night, saved: &saved, folder: &reported.findings };
-        write_for_ci(
-            &self.ci,
-            &reported.outcome.campaign,
-            &reported.concluded,
-            &reported.findings,
-            &reported.tested().whole(),
-        );
         if let Some(error) = reported.outcome.unsaved.0.take_if(|_| exit != Exit::NotAsExpected) {
             return Err(error);
         }

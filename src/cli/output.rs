@@ -10,7 +10,7 @@ use quorate_runs::compat::json::to_json;
 use quorate_runs::judge::Headline;
 use serde::Serialize;
 
-use super::files::{Kind, OutputFile};
+use super::files::{Kind, OutputFile, Provisional};
 use super::print;
 
 /// What is printed on standard output.
@@ -80,6 +80,14 @@ impl CiArgs {
         let text = text();
         let document = Document::new(headline, Caveats::NONE).with_body(&text);
         self.write(&document.junit(name), &document.markdown());
+    }
+
+    /// Writes them for a result that may still change. Returns the Markdown, which the final result must withdraw.
+    pub(super) fn write_provisional(&self, junit: &str, markdown: &str) -> Option<Provisional> {
+        if let Some(file) = &self.junit {
+            file.write_view(|| junit.to_owned());
+        }
+        Provisional::append(self.markdown.as_ref()?, markdown)
     }
 
     /// Writes the requested files.

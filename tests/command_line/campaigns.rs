@@ -48,6 +48,21 @@ fn a_campaign_resumes_where_it_stopped() {
 }
 
 #[test]
+fn a_campaign_with_findings_appends_one_summary() {
+    const EARLIER: &str = "an earlier step\n";
+    for archive in ["", " --archive nights"] {
+        let shell = Shell::new();
+        shell.write("s.md", EARLIER);
+        let options = "--runs 3 --ops 200 --seed 1 --expect linearizable --markdown s.md";
+        shell.quorate(&format!("torture -n 3 -r 1 -w 1 {options}{archive}")).ends(1);
+        let summary = fs::read_to_string(shell.path("s.md")).unwrap();
+        let is_headline = |line: &&str| line.starts_with('#') && line.contains('\u{2717}');
+        assert!(summary.starts_with(EARLIER), "{summary}");
+        assert_eq!(summary.lines().filter(is_headline).count(), 1, "{summary}");
+    }
+}
+
+#[test]
 fn shards_run_the_same_trials_as_one_machine() {
     let shell = Shell::new();
     let call = |more: &str| {

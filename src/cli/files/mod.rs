@@ -5,6 +5,7 @@
 
 mod content;
 mod preflight;
+mod provisional;
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -21,6 +22,7 @@ use quorate_runs::support::extra;
 
 pub(super) use self::content::with_checksum;
 pub(super) use self::preflight::check_outputs;
+pub(super) use self::provisional::Provisional;
 
 static IS_ANY_MISSING: AtomicBool = AtomicBool::new(false);
 

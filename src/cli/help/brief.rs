@@ -8,14 +8,14 @@ const EXAMPLES_MOST: usize = 3;
 const MARGIN: usize = 26;
 
 /// What the usual options of large commands do, in one line. `--help` has the whole description.
-const SUMMARIES: [(&str, &str); 36] = [
+const SUMMARIES: [(&str, &str); 35] = [
     ("r", "Number of replicas that a read asks"),
     ("w", "Number of replicas that a write waits for"),
     ("like", "Simulate a database: cassandra, kafka, postgres, …"),
     ("system", "Start the real database on this machine"),
     ("connect", "Use a cluster that runs, such as etcd://HOST"),
     ("from", "Read the cluster from a directory or from files"),
-    ("n", "Number of nodes"),
+    ("n", "Number of replicas"),
     ("nodes", "Number of nodes, or per region: us=6,eu=6"),
     ("rf", "Replication factor, or per region: us=3,eu=3"),
     ("read", "Level of reads, such as ONE or QUORUM"),
@@ -29,7 +29,6 @@ const SUMMARIES: [(&str, &str); 36] = [
     ("expect", "What must hold, such as linearizable or promise"),
     ("consistency", "The model that must hold, such as linearizable"),
     ("failures", "Number of failed nodes that must be survived"),
-    ("racks", "Number of racks in each region"),
     ("rate", "Operations per second"),
     ("read-fraction", "Share of reads, such as 0.9"),
     ("archive", "Directory that remembers earlier nights"),
@@ -50,13 +49,10 @@ const SUMMARIES: [(&str, &str); 36] = [
 /// The usual options of the commands that have many.
 const USUAL: [(&str, &str); 15] = [
     ("run", "n r w system connect rf read write nemesis duration seed details"),
-    ("explain", "from connect nodes racks rf read write set failures consistency html details"),
-    (
-        "torture",
-        "like system connect rf read write time-limit runs expect archive fail-if-worse known",
-    ),
-    ("compare", "like system connect rf read write set rate read-fraction html save baseline"),
-    ("recommend", "from connect nodes rf consistency failures max-latency read-fraction html"),
+    ("explain", "n r w from connect nodes rf read write set failures consistency"),
+    ("torture", "n r w system connect rf read write time-limit runs archive fail-if-worse"),
+    ("compare", "n r w system connect rf read write set rate html baseline"),
+    ("recommend", "n from connect nodes rf consistency failures max-latency read-fraction html"),
     ("merge", "into archive known html junit json"),
     ("probe", "like system n rf read write set timeout junit json"),
     ("prove", "like n r w protocol writers readers crashes expect save"),
@@ -85,6 +81,11 @@ fn first_sentence(arg: &Arg) -> String {
     help.split(". ").next().unwrap_or_default().trim_end_matches('.').to_owned()
 }
 
+/// An option as the examples have it, such as `-n` or `--seed`.
+fn spelled(name: &str) -> String {
+    if ["n", "r", "w"].contains(&name) { format!("-{name}") } else { format!("--{name}") }
+}
+
 fn option_line(text: &mut String, arg: &Arg, is_large: bool) {
     let name = arg.get_long().unwrap_or_default();
     let value =
@@ -92,7 +93,7 @@ fn option_line(text: &mut String, arg: &Arg, is_large: bool) {
     let value = value.map(|value| format!(" {value}")).unwrap_or_default();
     let summary = SUMMARIES.iter().find(|(it, _)| is_large && *it == name);
     let summary = summary.map_or_else(|| first_sentence(arg), |(_, text)| (*text).to_owned());
-    entry_at(text, MARGIN, &format!("  --{name}{value}"), &summary);
+    entry_at(text, MARGIN, &format!("  {}{value}", spelled(name)), &summary);
 }
 
 /// The short help of a command.
@@ -137,7 +138,7 @@ mod tests {
             let count = |start: &str| text.lines().filter(|line| line.starts_with(start)).count();
             assert!((1..=EXAMPLES_MOST).contains(&count("  quorate ")), "{text}");
             assert!(text.find("Examples:") < text.find("Usage:"), "{text}");
-            assert!(count("  --") <= 12 && text.lines().count() <= 40, "{text}");
+            assert!(count("  -") <= 12 && text.lines().count() <= 40, "{text}");
         }
     }
 
@@ -147,7 +148,7 @@ mod tests {
         for (name, options) in USUAL {
             let text = brief(all.find_subcommand(name).unwrap());
             for option in options.split(' ') {
-                assert!(text.contains(&format!("\n  --{option} ")), "{name}: {option}");
+                assert!(text.contains(&format!("\n  {} ", spelled(option))), "{name}: {option}");
             }
         }
     }

@@ -71,7 +71,7 @@ const SUBJECTS: [(&str, &str); 21] = [
 ];
 
 const TO_BEGIN: &str = "`quorate COMMAND -h` has examples, and `quorate --help` all commands. Try:
-  quorate explain cassandra --rf 3 --read ONE
+  quorate explain -n 3 -r 1 -w 2
 ";
 
 /// Commands with fewer options are not grouped.
@@ -80,8 +80,7 @@ const MANY: usize = 12;
 const MARGIN: usize = 16;
 
 /// The commands that a newcomer needs, which `quorate -h` lists.
-const FIRST: [(&str, &[&str]); 2] =
-    [TASKS[0], ("First steps", &["init", "run", "report", "systems", "doctor"])];
+const FIRST: [(&str, &[&str]); 2] = [TASKS[0], TASKS[1]];
 
 /// Building it takes milliseconds.
 pub(super) static ALL: LazyLock<Command> = LazyLock::new(command);
@@ -187,6 +186,19 @@ mod tests {
         for name in listed {
             assert!(command().find_subcommand(name).is_some(), "{name}");
         }
+    }
+
+    #[test]
+    fn the_short_help_has_six_commands() {
+        let arguments = ["quorate", "-h"].map(OsString::from);
+        let text =
+            short(&command().try_get_matches_from(&arguments).unwrap_err(), &arguments).unwrap();
+        let all = command();
+        let names = all.get_subcommands().map(Command::get_name);
+        let mut shown: Vec<&str> =
+            names.filter(|name| text.contains(&format!("\n  {name} "))).collect();
+        shown.sort_unstable();
+        assert_eq!(shown, ["compare", "explain", "init", "report", "run", "torture"]);
     }
 
     #[test]

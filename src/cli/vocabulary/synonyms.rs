@@ -55,10 +55,13 @@ pub(super) const OPTIONS: [(&str, &str); 27] = [
 ];
 
 /// Guessed short options, and the long ones that they stand for.
-pub(super) const LETTERS: [(&str, &str); 10] = [
+pub(super) const LETTERS: [(&str, &str); 13] = [
     ("-n", "n"),
     ("-r", "r"),
     ("-w", "w"),
+    ("-N", "n"),
+    ("-R", "r"),
+    ("-W", "w"),
     ("-o", "output"),
     ("-f", "file"),
     ("-j", "jobs"),

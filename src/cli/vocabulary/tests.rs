@@ -28,6 +28,7 @@ fn guesses_become_the_command_that_was_meant() {
             "explain kafka --write=-1 --min-insync=2",
         ),
         ("explain etcd --failures zone", "explain etcd --lose-rack"),
+        ("explain -N 3 -R 1 -W 2", "explain --n=3 --r=1 --w=2"),
         ("run --n 3 --nodes 5", "run --rf=3 --nodes 5"),
         ("compare --max-p999 5ms", "compare --max-latency=5ms --percentile=99.9"),
         ("compare --reads 90% --latency 40ms", "compare --read-fraction=0.9000 --latencies=40ms"),
