@@ -126,7 +126,7 @@ impl Life<'_> {
         let world = match self.info.world {
             WorldKind::Sim => None,
             kind if self.options.slot.is_some() => {
-                let spec = LiveSpec { slot: self.options.slot, ..LiveSpec::of(workload, kind) };
+                let spec = LiveSpec::of(workload, kind).in_slot(self.options.slot);
                 Some(observer.started(Box::new(
                     Live::launch(&self.paths, spec, self.info.seed).with_context(so_far)?,
                 )))

@@ -4,7 +4,7 @@ use std::io;
 use std::process::Command;
 
 use quorate_harness::protocol::NodeId;
-use quorate_knowledge::databases::common::live::{Cluster, Member, Service, SystemInfo};
+use quorate_knowledge::databases::live::{Cluster, Member, Service, SystemInfo};
 
 use crate::common::tuning::Changes;
 

@@ -18,8 +18,8 @@ use quorate_knowledge::cluster::own_server::{
     HttpApi, RequestTemplate, ResponsePattern, filled, variables_in,
 };
 use quorate_knowledge::cluster::spec::ClusterSpec;
-use quorate_knowledge::databases::common::own::functions;
 use quorate_knowledge::databases::live::{Cluster, Member};
+use quorate_knowledge::databases::own::functions;
 use serde_json::Value as Json;
 
 /// Nodes that disagree about their leader may send a client in a circle.

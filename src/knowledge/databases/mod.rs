@@ -9,7 +9,7 @@
 //! The code that starts a database and talks to it is in its folder of `quorate-drivers`.
 #![expect(clippy::unnecessary_wraps, reason = "all databases fill in the same signatures")]
 
-pub mod common;
+mod common;
 mod drivers;
 mod lists;
 

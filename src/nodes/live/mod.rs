@@ -158,24 +158,24 @@ enum Event {
 /// The part of a run's description that a live world needs.
 #[derive(Debug, Clone, Copy)]
 pub struct LiveSpec<'r> {
-    pub target: &'r Target,
+    pub(crate) target: &'r Target,
     /// Where Quorate's own nodes run.
-    pub world: WorldKind,
-    pub node_names: &'r [String],
+    pub(crate) world: WorldKind,
+    pub(crate) node_names: &'r [String],
     /// The hazards to prepare for: clocks are skewed by a library, and power failures need separate disks.
-    pub hazards: Hazards,
+    pub(crate) hazards: Hazards,
     /// The number of clients.
-    pub clients: u32,
+    pub(crate) clients: u32,
     /// What they will write.
-    pub volume: Volume,
+    pub(crate) volume: Volume,
     /// Whether the runner never blocks while clients need their thread: it injects no faults, and no client has a session
     /// to keep alive.
-    pub is_plain_load: bool,
+    pub(crate) is_plain_load: bool,
     /// Its latencies are minimums: real links and disks may be slower.
-    pub settings: &'r SimSettings,
-    pub live: LiveSettings,
+    pub(crate) settings: &'r SimSettings,
+    pub(crate) live: LiveSettings,
     /// Where the nodes of an installed system come from and return to; `None` if they end with the run.
-    pub slot: Option<&'r ClusterSlot>,
+    pub(crate) slot: Option<&'r ClusterSlot>,
 }
 
 impl<'r> LiveSpec<'r> {
@@ -194,6 +194,11 @@ impl<'r> LiveSpec<'r> {
             live: workload.live,
             slot: None,
         }
+    }
+
+    #[must_use]
+    pub fn in_slot(self, slot: Option<&'r ClusterSlot>) -> Self {
+        Self { slot, ..self }
     }
 }
 

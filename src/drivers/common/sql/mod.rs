@@ -9,7 +9,7 @@ use std::ops::Range;
 use quorate_checker::Datum;
 use quorate_harness::client::{Action, KnownError, Operation, Response, Transaction};
 use quorate_harness::protocol::{Key, Object};
-use quorate_knowledge::databases::common::live::Cluster;
+use quorate_knowledge::databases::live::Cluster;
 
 use super::session::Broken;
 

@@ -11,4 +11,4 @@ mod started;
 mod urls;
 mod written;
 
-use quorate_drivers as _;
+use crate as _;

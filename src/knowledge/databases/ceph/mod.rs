@@ -1,6 +1,7 @@
 //! Ceph.
 
 mod settings;
+
 use super::Database;
 
 pub const DATABASE: Database = Database {

@@ -1,6 +1,7 @@
 //! Galera.
 
 mod settings;
+
 use super::Database;
 
 pub const DATABASE: Database = Database {

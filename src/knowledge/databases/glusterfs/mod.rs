@@ -1,6 +1,7 @@
 //! GlusterFS.
 
 mod settings;
+
 use super::Database;
 
 pub const DATABASE: Database = Database { settings: &[&settings::GLUSTERFS], ..Database::BASE };

@@ -1,6 +1,7 @@
 //! HBase.
 
 mod settings;
+
 use super::Database;
 
 pub const DATABASE: Database = Database { settings: &[&settings::HBASE], ..Database::BASE };

@@ -1,6 +1,7 @@
 //! HDFS.
 
 mod settings;
+
 use super::Database;
 
 pub const DATABASE: Database = Database { settings: &[&settings::HDFS], ..Database::BASE };

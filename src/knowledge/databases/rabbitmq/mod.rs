@@ -1,6 +1,7 @@
 //! RabbitMQ.
 
 mod settings;
+
 use super::Database;
 
 pub const DATABASE: Database = Database { settings: &[&settings::RABBITMQ], ..Database::BASE };
