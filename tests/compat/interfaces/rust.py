@@ -87,15 +87,15 @@ class Crates:
         self.implemented_above = self.find_implementations_above()
 
     def find_implementations_above(self) -> dict[Key, list[tuple[str, Json]]]:
-        """The implementations that name a type of another of our crates. rustdoc lists only the others with their type."""
+        """The implementations that name a type of a lower crate, which rustdoc does not list with that type."""
         found: dict[Key, list[tuple[str, Json]]] = defaultdict(list)
         for crate, content in self.documents.items():
             blocks = [item["inner"]["impl"] for item in content["index"].values() if "impl" in item["inner"]]
             for block in filter(lambda block: block["trait"], blocks):
                 arguments = (block["trait"]["args"] or {}).get("angle_bracketed", {"args": []})["args"]
                 types = [block["for"], *(argument["type"] for argument in arguments if "type" in argument)]
-                keys = {self.resolve(crate, named["resolved_path"]["id"]) for named in types if "resolved_path" in named}
-                for key in keys:
+                paths = [named["resolved_path"] for named in types if "resolved_path" in named]
+                for key in {self.resolve(crate, path["id"]) for path in paths}:
                     if key[0] != crate and key[0] in INTERNAL_CRATES:
                         found[key].append((crate, block))
         return found
