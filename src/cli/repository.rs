@@ -125,7 +125,7 @@ impl RepositoryArgs {
         };
         if let Some(path) = shown.junit {
             path.write_view(|| {
-                Document::new(&repository::headline(&linted.report), Caveats::NONE)
+                Document::new(&repository::headline(linted.report), Caveats::NONE)
                     .with_body(&linted.text())
                     .junit(("explain", "repository"))
             });
@@ -147,13 +147,13 @@ impl RepositoryArgs {
                 if is_page {
                     linted.markdown()
                 } else {
-                    ended(linted.text(), &repository::headline(&linted.report), accept)
+                    ended(linted.text(), &repository::headline(linted.report), accept)
                 }
             },
         )?;
         if self.annotations {
             print(&linted.annotations())?;
         }
-        Ok(Exit::of_headline(&repository::headline(&linted.report)))
+        Ok(Exit::of_headline(&repository::headline(linted.report)))
     }
 }

@@ -121,7 +121,7 @@ fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
     };
     let mut chosen = names.iter().map(found).collect::<Result<Vec<_>>>()?;
     if chosen.is_empty() {
-        let all = System::startable().map(|system| system.facts());
+        let all = System::startable().map(System::facts);
         chosen.extend(all.filter(|facts| facts.find().is_err()).map(Package::Usual));
     }
     let (mut exit, mut all) = (Exit::AsExpected, Vec::new());

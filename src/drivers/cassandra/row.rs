@@ -22,7 +22,7 @@ pub(crate) const SYSTEM: System = System {
     under_load: UnderLoad {
         probes: &[("LOCAL_ONE", "LOCAL_ONE"), ("LOCAL_QUORUM", "LOCAL_QUORUM")],
         key_replicas: Some(key_replicas),
-        has_modelled_cost: has_modelled_cost,
+        has_modelled_cost,
         ..UnderLoad::USUAL
     },
     units: |_| Some("cassandra scylla-server".to_owned()),

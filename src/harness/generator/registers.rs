@@ -97,11 +97,13 @@ impl Registers {
     }
 
     #[doc(hidden)]
+    #[must_use]
     pub fn with_deletes(self, deletes: u32) -> Self {
         Self { deletes, ..self }
     }
 
     #[doc(hidden)]
+    #[must_use]
     pub fn with_single_accesses(self, has_single_accesses: bool) -> Self {
         Self { has_single_accesses, ..self }
     }

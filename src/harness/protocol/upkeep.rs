@@ -148,6 +148,7 @@ impl Configuration {
 
     /// The model of the same Cassandra up to release a3ca010, which repaired in the background and had no tombstones.
     #[doc(hidden)]
+    #[must_use]
     pub fn with_background_repair(&self) -> Self {
         let mut earlier = self.clone();
         if self.has_manual_repair() {

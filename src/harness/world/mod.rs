@@ -216,7 +216,6 @@ pub struct Traffic {
     pub bytes: u64,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature is serde's")]
 pub fn is_zero(number: &u64) -> bool {
     *number == 0
 }

@@ -104,6 +104,7 @@ impl Unknown {
     }
 
     /// The same, if it only qualifies the headline.
+    #[must_use]
     pub fn stated(self) -> Self {
         Self { blocks: Blocks::Nothing, ..self }
     }
@@ -114,6 +115,7 @@ impl Unknown {
     }
 
     /// The same, if it concerns only one dataset.
+    #[must_use]
     pub fn of(self, dataset: &str) -> Self {
         Self { dataset: dataset.to_owned(), ..self }
     }

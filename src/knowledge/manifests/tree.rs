@@ -121,6 +121,7 @@ impl Tree {
     }
 
     /// The entry of a mapping. Of several with one name, the last counts.
+    #[must_use]
     pub fn get(&self, name: &str) -> Self {
         let found = self.entries().iter().rfind(|(own, _)| own == name);
         let otherwise = || self.with(if self.is_unknown() { Kind::Unknown } else { Kind::Missing });

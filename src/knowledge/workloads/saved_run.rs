@@ -54,6 +54,7 @@ impl File {
     }
 
     #[doc(hidden)]
+    #[must_use]
     pub fn without_script(&self) -> Self {
         let mut file = self.clone();
         file.fields.remove("script");

@@ -77,7 +77,7 @@ impl Linted<'_> {
     }
 
     fn requirements(&self) -> Vec<String> {
-        let mut lines = self.required.lines(&|kind| repository::mark_of(&self.report, kind));
+        let mut lines = self.required.lines(&|kind| repository::mark_of(self.report, kind));
         let is_excused =
             |finding: &Finding| finding.state != State::Open && finding.level != Level::Advice;
         if self.report.findings.iter().any(is_excused) {
@@ -129,7 +129,7 @@ impl Linted<'_> {
 
     pub fn text(&self) -> String {
         let mut out =
-            wrap(&escape::line(&repository::headline(&self.report).to_string()), 0, 2) + "\n";
+            wrap(&escape::line(&repository::headline(self.report).to_string()), 0, 2) + "\n";
         for finding in self.open() {
             let _ = writeln!(
                 out,
@@ -154,7 +154,7 @@ impl Linted<'_> {
 
     pub fn markdown(&self) -> String {
         let mut out =
-            format!("# {}\n\n", escape::markdown(&repository::headline(&self.report).to_string()));
+            format!("# {}\n\n", escape::markdown(&repository::headline(self.report).to_string()));
         if self.open().next().is_some() {
             out += "| where | kind | what | fix |\n|---|---|---|---|\n";
         }
@@ -182,7 +182,7 @@ impl Linted<'_> {
             .iter()
             .map(|(path, why)| json!({ "path": path, "why": why.to_string() }))
             .collect();
-        json!({ "verdict": repository::headline(&self.report), "required": self.required.in_one_line(), "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
+        json!({ "verdict": repository::headline(self.report), "required": self.required.in_one_line(), "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
     }
 
     /// Commands for a workflow of GitHub, which shows each at its line of a pull request.

@@ -1,5 +1,7 @@
 //! Tests of `quorate-knowledge` that need the table of drivers, which its own tests cannot link.
 
+#![cfg(test)]
+
 mod existing;
 mod levels;
 mod modes;

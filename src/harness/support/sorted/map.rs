@@ -30,7 +30,7 @@ impl<K, V> SortedMap<K, V> {
     }
 
     /// `LiteMap` only removes by key, and does not return the key.
-    fn take(&mut self, remove: fn(&mut Vec<(K, V)>) -> Option<(K, V)>) -> Option<(K, V)> {
+    fn take(&mut self, remove: impl FnOnce(&mut Vec<(K, V)>) -> Option<(K, V)>) -> Option<(K, V)> {
         let mut entries = std::mem::take(self).0.into_tuple_vec();
         let entry = remove(&mut entries);
         self.0 = LiteMap::from_sorted_store_unchecked(entries);
@@ -116,7 +116,6 @@ impl<K, V> IntoIterator for SortedMap<K, V> {
     }
 }
 
-#[expect(clippy::into_iter_without_iter, reason = "`LiteMap` has that method")]
 impl<'m, K, V> IntoIterator for &'m SortedMap<K, V> {
     type Item = (&'m K, &'m V);
     type IntoIter = <&'m LiteMap<K, V> as IntoIterator>::IntoIter;
@@ -126,7 +125,6 @@ impl<'m, K, V> IntoIterator for &'m SortedMap<K, V> {
     }
 }
 
-#[expect(clippy::into_iter_without_iter, reason = "`LiteMap` has that method")]
 impl<'m, K, V> IntoIterator for &'m mut SortedMap<K, V> {
     type Item = (&'m K, &'m mut V);
     type IntoIter = <&'m mut LiteMap<K, V> as IntoIterator>::IntoIter;

@@ -221,6 +221,7 @@ impl Existing {
     }
 
     /// Adds the helpers that speak the protocol of the database to its nodes, so that discovery asks them.
+    #[must_use]
     pub fn with_helpers_as_nodes(mut self, helpers: &[Helper]) -> Self {
         for mut address in helpers.iter().filter(|it| it.port.is_some()).map(Address::of_helper) {
             if self.nodes.iter().any(|node| node.name == address.name) {

@@ -92,6 +92,7 @@ impl Setting {
     }
 
     #[doc(hidden)]
+    #[must_use]
     pub const fn of(self, scope: Scope) -> Self {
         Self { scope, ..self }
     }

@@ -44,6 +44,7 @@ impl Reading {
     }
 
     /// For a setting whose value the server is known to rewrite.
+    #[must_use]
     pub fn allowing_synonyms(self) -> Self {
         match self {
             Self::Mismatch(found) => Self::Unclear(found),
