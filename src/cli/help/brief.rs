@@ -52,7 +52,7 @@ const USUAL: [(&str, &str); 15] = [
     ("explain", "n r w from connect nodes rf read write set failures consistency"),
     ("torture", "n r w system connect rf read write time-limit runs archive fail-if-worse"),
     ("compare", "n r w system connect rf read write set rate html baseline"),
-    ("recommend", "n from connect nodes rf consistency failures max-latency read-fraction html"),
+    ("recommend", "from connect nodes rf consistency failures max-latency read-fraction html"),
     ("merge", "into archive known html junit json"),
     ("probe", "like system n rf read write set timeout junit json"),
     ("prove", "like n r w protocol writers readers crashes expect save"),
