@@ -13,4 +13,4 @@ mod started;
 mod urls;
 mod written;
 
-use crate as _;
+use quorate_drivers as _;
