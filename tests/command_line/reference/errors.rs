@@ -14,7 +14,7 @@ fn the_page_is_current() {
          here are `info`. An error is recognised by its code or by a part of its text. Some texts come from Quorate's own client.",
     );
     page.contents(System::startable().map(|system| system.facts().name).chain(["mysql"]));
-    for facts in System::startable().map(|system| system.facts()) {
+    for facts in System::startable().map(System::facts) {
         page.section(facts.name);
         if facts.errors.is_empty() {
             page.text("This database has no listed errors, so only the rules above apply.");
