@@ -265,7 +265,7 @@ step_units() {
     step_build
     apt_install default-jdk-headless g++ nodejs
     install_systems etcd
-    QUORATE_MATRIX=each run_tests night "kind(lib)${1:+ & test($1)}"
+    QUORATE_MATRIX=each run_tests night "(kind(lib) | package(quorate-drivers))${1:+ & test($1)}"
 }
 
 # Many more of the questions that `cargo test` puts to every command.
