@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use quorate_harness::support::text::NOTICE;
 use quorate_runs::campaigns::earlier::keep_variants;
 use quorate_runs::campaigns::nightly::{About, Night};
 use quorate_runs::campaigns::torture::{CampaignManifest, CampaignStore, Plan};
@@ -38,6 +39,6 @@ fn has_another(dir: &Path, plan: &Plan, label: Option<&str>) -> bool {
 fn set_aside(dir: &Path) -> Result<()> {
     let _lock = lock_store(dir)?;
     let place = move_aside(dir)?;
-    tracing::warn!("the finished campaign in {} is now in {}", dir.display(), place.display());
+    tracing::warn!(target: NOTICE, "the finished campaign in {} is now in {}", dir.display(), place.display());
     Ok(())
 }

@@ -1,6 +1,5 @@
 //! `quorate check`.
 
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,9 +14,11 @@ use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_harness::support::wording::and_more;
 use quorate_knowledge::workloads::NamedAnomaly;
 use quorate_output::report::{
-    self, StalenessResult, conditions, counted, documents_json, explanation, isolation_levels,
-    keys_json, other_violations, wrap,
+    self, StalenessResult, conditions, counted, documents_json, isolation_levels, keys_json,
+    other_violations,
 };
+use quorate_output::view;
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::judge::{
     CheckedFiles, CheckedProperty, Examined, Headline, Mark, Until, combined, examine,
     named_anomalies,
@@ -30,14 +31,14 @@ use super::budget::BudgetArgs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
 use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::{Interrupt, while_reading};
-use super::next::{Next, ended, for_budget};
-use super::output::{CiArgs, OutputArgs};
+use super::next::{Next, for_budget};
+use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::recorded_run::RecordedRun;
 use super::source::{Loaded, load};
 use super::vocabulary::Retyped;
-use super::{Exit, stream};
+use super::{Exit, log, stream, terminal};
 
 const EXAMPLES: &str = "Examples:
   quorate check store/*/history.jsonl
@@ -123,7 +124,7 @@ impl CheckArgs {
 /// The result for one file.
 pub(super) struct Checked {
     pub(super) headline: Headline,
-    pub(super) text: String,
+    pub(super) facts: Facts,
     pub(super) json: Value,
     /// What the headline follows from.
     pub(super) grounds: (CheckedProperty, Assessment),
@@ -226,38 +227,53 @@ pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
 #[derive(Clone, Default)]
 struct Results {
     files: CheckedFiles,
-    texts: String,
+    facts: Facts,
     documents: Vec<Value>,
 }
 
 impl Results {
     fn add(
         &mut self,
-        Checked { headline, text, mut json, grounds }: Checked,
+        Checked { headline, facts, mut json, grounds }: Checked,
         failure_of_run: Option<Headline>,
     ) {
         let headline = self.files.add(headline, grounds, failure_of_run);
         json["headline"] = json!(headline);
+        let mut own = facts.essential();
+        own.warn(&log::warnings());
+        json["facts"] = json!(own);
         self.documents.push(json);
-        self.texts += &text;
+        self.facts.append(facts);
     }
 
     /// Prints all results. The worst one determines the exit code.
     fn print(self, args: &CheckArgs, over: Option<&str>) -> Result<Exit> {
         let unreadable = args.files.len() - self.files.count();
         let headline = self.files.headline(unreadable, over);
-        let summary = (self.files.count() > 0).then(|| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.files.count() > 1
             && !args.separately
             && args.files.iter().all(|path| quorate_runs::source::run_of(path).is_none());
-        let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
-        let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
+        let mut facts = self.facts;
+        if may_be_parts {
+            facts.paragraph(
+                Rank::Weakens,
+                "Each file was checked by itself. For parts of one run, use --merge.",
+            );
+        }
         let is_out_of_budget = over.is_none() && self.files.is_out_of_budget();
-        args.ci.write_result(("check", "histories"), &headline, || text.clone());
-        args.output.print_serialized(
-            || documents_json(&self.documents),
-            || ended(text, &headline, |line| args.next(&line, &headline, is_out_of_budget)),
-        )?;
+        let answer = completed(Answer::new(headline.clone(), facts), &|line| {
+            args.next(&line, &headline, is_out_of_budget)
+        });
+        args.ci.write_answer(("check", "histories"), &answer);
+        // Each file that could not be read has had its error.
+        let text = || {
+            if self.files.count() > 0 {
+                view::terminal(&answer, terminal::extent(args.ci.details))
+            } else {
+                String::new()
+            }
+        };
+        args.output.print_serialized(|| documents_json(&self.documents), text)?;
         Ok(match Exit::of_headline(&headline) {
             Exit::Unknown if unreadable > 0 => Exit::BadInput,
             exit => exit,
@@ -360,26 +376,24 @@ fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checke
     let shown = if verdict == found { &shown } else { verdict.name() };
     // A counterexample from a history that was misunderstood would be a false accusation.
     let is_void = found == Verdict::Invalid && verdict != found;
-    let details = if is_void { String::new() } else { details };
-    let mut facts = Facts::of(path, loaded);
+    let details = if is_void { Facts::default() } else { details };
+    let mut loading = Loading::of(path, loaded);
     if let (true, Conclusion::Inconclusive(gap)) = (is_void, assessment.conclusion()) {
         let why = gap.to_string();
-        facts.notes.extend((!facts.notes.contains(&why)).then_some(why));
+        loading.notes.extend((!loading.notes.contains(&why)).then_some(why));
     }
     json["verdict"] = verdict.name().into();
-    Checked {
-        headline,
-        text: facts.heading(shown) + &details + &loaded.run.text(),
-        json: facts.document(json),
-        grounds: (asked, assessment),
-    }
+    let facts = loading.facts(shown, headline.mark, details, loaded.run.facts());
+    Checked { headline, facts, json: loading.document(json), grounds: (asked, assessment) }
 }
 
 /// The result for a file that was not read before the check was ended.
 fn not_read(path: &Path, over: &str) -> Checked {
+    let mut facts = Facts::default();
+    facts.paragraph(Rank::Decides, &format!("{}: not read", path.display()));
     Checked {
         headline: Headline::inconclusive(over),
-        text: format!("{}: not read\n", path.display()),
+        facts,
         json: json!({ "file": path, "verdict": Verdict::Unknown.name(), "keys": [] }),
         grounds: (CheckedProperty::of(Object::Register), Assessment::default()),
     }
@@ -396,7 +410,7 @@ struct Found {
     verdict: Verdict,
     /// The verdict as text.
     shown: String,
-    details: String,
+    details: Facts,
     json: Value,
 }
 
@@ -471,12 +485,14 @@ fn all_conditions(
     });
     json["keys"] = keys_json(&results);
     let anomalies = named_anomalies(recorded, &results);
+    let mut facts = keys_facts(&results, &anomalies);
+    facts.listing(Rank::Decides, &details);
     Found {
         keys: Assessment::of_results(&results),
         asked: CheckedProperty::of(recorded.object),
         verdict,
         shown: verdict.name().to_owned(),
-        details: keys_text(&results, &anomalies) + &details,
+        details: facts,
         anomalies,
         json,
     }
@@ -495,20 +511,22 @@ fn write_certificate(
 }
 
 /// What was read of a history.
-pub(super) struct Facts<'p> {
+pub(super) struct Loading<'p> {
     pub(super) path: &'p Path,
     pub(super) format: Syntax,
     pub(super) object: Object,
     pub(super) events: u32,
     pub(super) operations: u64,
     pub(super) keys: u64,
+    /// The numbers of operations that succeeded, failed, and ended without an outcome.
+    pub(super) outcomes: [u64; 3],
     /// The line of a truncated event at the end of the file.
     pub(super) truncated: Option<u64>,
     /// Caveats about the verdict, and notes on how the history was read.
     pub(super) notes: Vec<String>,
 }
 
-impl<'p> Facts<'p> {
+impl<'p> Loading<'p> {
     fn of(path: &'p Path, Loaded { recorded, format, truncated, .. }: &Loaded) -> Self {
         let caveat = recorded.caveat.iter().map(ToString::to_string);
         Self {
@@ -518,13 +536,14 @@ impl<'p> Facts<'p> {
             events: recorded.event_count,
             operations: recorded.op_count as u64,
             keys: recorded.key_count as u64,
+            outcomes: recorded.outcomes,
             truncated: *truncated,
             notes: caveat.chain(recorded.notes.iter().cloned()).collect(),
         }
     }
 
-    /// A summary of what was read, with the verdict.
-    pub(super) fn heading(&self, verdict: &str) -> String {
+    /// What was read, with the verdict, the `details` of that, and the facts `of_run`.
+    pub(super) fn facts(&self, verdict: &str, mark: Mark, details: Facts, of_run: Facts) -> Facts {
         let of = match self.object {
             Object::ListAppend | Object::MultiRegister => counted(self.operations, "transaction"),
             _ => {
@@ -533,17 +552,30 @@ impl<'p> Facts<'p> {
             }
         };
         let (path, events) = (self.path.display(), counted(self.events.into(), "event"));
-        let mut out = format!("{path}: {verdict} ({of} in {events}, {})\n", self.format);
+        let mut facts = Facts::default();
+        facts.listing(
+            Rank::Decides,
+            &format!("{path}: {verdict} ({of} in {events}, {})", self.format),
+        );
+        facts.append(details);
         if let Some(line) = self.truncated {
-            let _ =
-                writeln!(out, "  the file ends in the middle of line {line}: checked up to there");
+            let text = format!("the file ends in the middle of line {line}: checked up to there");
+            facts.entry(Rank::Weakens, "note", &text);
         }
-        // The line above already says that the file is truncated.
+        // The note above already says that the file is truncated.
         let truncated = Caveat::TRUNCATED.to_string();
-        for note in self.notes.iter().filter(|note| **note != truncated) {
-            out += &wrap(note, 2, 4);
-        }
-        out
+        self.notes
+            .iter()
+            .filter(|note| **note != truncated)
+            .for_each(|note| facts.entry(Rank::Weakens, "note", note));
+        let [ok, failed, unknown] = self.outcomes;
+        let text = format!(
+            "{} succeeded, {failed} failed, and {unknown} ended without an outcome.",
+            counted(ok, "operation")
+        );
+        facts.entry(Rank::Decides.only_if(mark != Mark::Violated), "tested", &text);
+        facts.append(of_run);
+        facts
     }
 
     /// What was read and the result as JSON.
@@ -554,6 +586,7 @@ impl<'p> Facts<'p> {
             "model": self.object.name(),
             "events": self.events,
             "operations": self.operations,
+            "outcomes": { "ok": self.outcomes[0], "fail": self.outcomes[1], "info": self.outcomes[2] },
             "truncated_at_line": self.truncated,
             "notes": self.notes,
         });
@@ -565,15 +598,8 @@ impl<'p> Facts<'p> {
 }
 
 /// How the keys were decided, and the first counterexamples. `anomalies` has one for each invalid key.
-pub(super) fn keys_text(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> String {
-    let mut out = String::new();
-    for (engine, why, count) in engines(results) {
-        let keys = counted(count as u64, "key");
-        out += &match engine {
-            Engine::None => wrap(&format!("{keys} not checked, since {why}"), 2, 4),
-            engine => wrap(&format!("{keys} checked by {}, since {why}", engine.name()), 2, 4),
-        };
-    }
+pub(super) fn keys_facts(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> Facts {
+    let mut facts = Facts::default();
     let (mut invalid, mut undecided) = (Vec::new(), Vec::new());
     for result in results {
         match &result.finding {
@@ -588,51 +614,70 @@ pub(super) fn keys_text(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> St
     let mut others = Vec::new();
     for (place, ((key, story), anomaly)) in invalid.iter().enumerate() {
         if place < COUNTEREXAMPLES_MAX {
-            out += &format!("\n{}", explanation(story));
+            facts.proof(Rank::Decides.only_if(place == 0), story);
         } else {
             others.push((key.as_ref().map(ToString::to_string).unwrap_or_default(), **anomaly));
         }
     }
-    out += &other_violations(&others);
-    if invalid.is_empty() {
-        out + &stories_of_undecided(&undecided)
-    } else {
-        out + &left_undecided(&undecided)
+    facts.listing(Rank::Background, &other_violations(&others));
+    if invalid.len() > 1 {
+        let names = NamedAnomaly::names(anomalies.iter().copied()).join(", ");
+        facts.entry(
+            Rank::Decides,
+            "found",
+            &format!("{} keys are invalid ({names}).", invalid.len()),
+        );
     }
+    if invalid.is_empty() {
+        add_undecided(&mut facts, &undecided);
+    } else if !undecided.is_empty() {
+        facts.paragraph(Rank::Weakens, &left_undecided(&undecided));
+    }
+    for (engine, why, count) in engines(results) {
+        let keys = counted(count as u64, "key");
+        match engine {
+            Engine::None => {
+                facts.entry(Rank::Weakens, "method", &format!("{keys} not checked, since {why}"))
+            }
+            engine => facts.entry(
+                Rank::Background,
+                "method",
+                &format!("{keys} checked by {}, since {why}", engine.name()),
+            ),
+        }
+    }
+    facts
 }
 
 /// Lists undecided keys after a violation, without details of their search.
 fn left_undecided(undecided: &[&KeyResult]) -> String {
-    if undecided.is_empty() {
-        return String::new();
-    }
     let keys = undecided.iter().filter_map(|result| result.key.as_ref().map(ToString::to_string));
     let listed: Vec<String> = keys.take(LISTED_MAX).collect();
     let count = counted(undecided.len() as u64, "key");
     let listed = and_more(listed.join(", "), undecided.len() - listed.len());
-    let text = format!(
+    format!(
         "Also undecided: {count} ({listed}). --consistency all continues after the first violation."
-    );
-    format!("\n{}", wrap(&text, 0, 2))
+    )
 }
 
 /// How far the search of the first undecided keys got, and what would help to decide them. Others are counted.
-fn stories_of_undecided(undecided: &[&KeyResult]) -> String {
-    let mut out = String::new();
+fn add_undecided(facts: &mut Facts, undecided: &[&KeyResult]) {
     for result in undecided.iter().filter(|one| one.engine != Engine::None).take(LISTED_MAX) {
         let Finding::Unknown { story, helps, .. } = &result.finding else { continue };
         let key = result.key.as_ref().map(|key| format!("key {key}: ")).unwrap_or_default();
-        let _ = writeln!(out, "\n  {key}unknown: {}", story.join("\n  "));
         // A larger budget helps only where there was a search.
         let is_searched = result.engine != Engine::Counting;
         let budget = is_searched.then_some("a larger --budget");
-        let helps = budget.into_iter().chain(helps.iter().map(String::as_str));
-        let _ = writeln!(out, "  What helps: {}.", helps.collect::<Vec<_>>().join(", "));
+        let helps: Vec<&str> = budget.into_iter().chain(helps.iter().map(String::as_str)).collect();
+        let text = format!("{key}unknown: {} What helps: {}.", story.join(" "), helps.join(", "));
+        facts.paragraph(Rank::Decides, &text);
     }
     if undecided.len() > LISTED_MAX {
-        let _ = writeln!(out, "\n  {} are undecided", counted(undecided.len() as u64, "key"));
+        facts.paragraph(
+            Rank::Decides,
+            &format!("{} are undecided", counted(undecided.len() as u64, "key")),
+        );
     }
-    out
 }
 
 /// How many keys each engine decided, and why.

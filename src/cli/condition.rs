@@ -1,16 +1,17 @@
 //! `quorate check --consistency`: checks a single consistency model or isolation level.
 
-use std::fmt::Write as _;
 use std::slice;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use quorate_checker::{Assessment, Consistency, Decision, Finding, Isolation, KeyResult, Verdict};
-use quorate_output::report::{counted, explanation, key_of_consistency};
+use quorate_harness::support::wording::abridged;
+use quorate_output::report::{counted, key_of_consistency};
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::judge::Examined;
 use serde_json::{Value, json};
 
-use super::check::{COUNTEREXAMPLES_MAX, keys_text};
+use super::check::{COUNTEREXAMPLES_MAX, keys_facts};
 
 /// Maximum number of other violated keys listed.
 const LISTED_MAX: usize = 10;
@@ -140,14 +141,17 @@ impl ConditionArg {
 }
 
 /// The result for an isolation level: a summary, the details, and JSON.
-pub(super) fn on_level(level: Isolation, result: &KeyResult) -> (String, String, Value) {
-    let (shown, details) = match &result.finding {
-        Finding::Valid { .. } => (format!("valid: {level} holds"), String::new()),
+pub(super) fn on_level(level: Isolation, result: &KeyResult) -> (String, Facts, Value) {
+    let mut details = Facts::default();
+    let shown = match &result.finding {
+        Finding::Valid { .. } => format!("valid: {level} holds"),
         Finding::Unknown { .. } => {
-            (format!("unknown: {level} is undecided"), keys_text(slice::from_ref(result), &[]))
+            details = keys_facts(slice::from_ref(result), &[]);
+            format!("unknown: {level} is undecided")
         }
-        Finding::Invalid { explanation: story, .. } => {
-            (format!("invalid: {level} is violated"), format!("\n{}", explanation(story)))
+        Finding::Invalid { explanation, .. } => {
+            details.proof(Rank::Decides, explanation);
+            format!("invalid: {level} is violated")
         }
     };
     let verdict = result.verdict().name();
@@ -204,36 +208,36 @@ impl OneConsistency {
         self.keys.iter().filter_map(broken)
     }
 
-    /// The counterexamples, and why other keys are undecided.
-    pub(super) fn details(&self) -> String {
-        let mut out = String::new();
+    /// The first counterexamples, and the keys that are undecided.
+    pub(super) fn details(&self) -> Facts {
+        let mut facts = Facts::default();
         let (mut told, mut open) = (0, 0);
         for (key, decision) in &self.keys {
             match decision {
                 Decision::Violated(story) if told < COUNTEREXAMPLES_MAX => {
+                    facts.proof(Rank::Decides.only_if(told == 0), story);
                     told += 1;
-                    let _ = write!(out, "\n{}", explanation(story));
                 }
                 Decision::Undecided(why) if open < COUNTEREXAMPLES_MAX => {
                     open += 1;
                     let of_key = key.key.as_ref().map(|key| format!("key {key}: "));
-                    let _ = writeln!(out, "  {}{why}", of_key.unwrap_or_default());
+                    facts.entry(
+                        Rank::Weakens,
+                        "undecided",
+                        &format!("{}{why}", of_key.unwrap_or_default()),
+                    );
                 }
                 _ => {}
             }
         }
-        let rest: Vec<String> = self.broken().skip(told).collect();
+        let rest: Vec<String> = self.broken().skip(1).map(|key| format!("key {key}")).collect();
         if !rest.is_empty() {
-            out += "\nAlso violated on:\n";
-            for key in rest.iter().take(LISTED_MAX) {
-                let _ = writeln!(out, "  key {key}");
-            }
-            if rest.len() > LISTED_MAX {
-                let more = counted((rest.len() - LISTED_MAX) as u64, "key");
-                let _ = writeln!(out, "  and {more} more");
-            }
+            facts.paragraph(
+                Rank::Decides,
+                &format!("Also violated on: {}", abridged(&rest, LISTED_MAX)),
+            );
         }
-        out
+        facts
     }
 
     /// The result as JSON: `condition`, `verdict` and `keys`.

@@ -11,7 +11,7 @@ use clap::Args;
 use quorate_knowledge::cluster::site::Location;
 use quorate_knowledge::cluster::{Deployment, Platform, Replication};
 use quorate_knowledge::databases::live::{Existing, RealCluster};
-use quorate_knowledge::databases::settings::{DatabaseConfig, System};
+use quorate_knowledge::databases::settings::{DatabaseConfig, STYLE, System};
 use quorate_knowledge::databases::{MODELLED_SYSTEMS, settings_of};
 use quorate_knowledge::explain::{Checkout, Options};
 use quorate_knowledge::manifests;
@@ -33,6 +33,10 @@ pub(super) struct DatabaseArgs {
     /// Consistency level or mode of writes, such as QUORUM or all.
     #[arg(long, value_name = "LEVEL", allow_negative_numbers = true)]
     pub(super) write: Option<String>,
+    /// The store behind plain N, R and W: atomic (default: version counters, and reads write back) or last-write-wins
+    /// (timestamps, no write-back, background repair).
+    #[arg(long, value_name = "STYLE")]
+    style: Option<String>,
     /// Number of primaries that must answer a read (Riak).
     #[arg(long, value_name = "COUNT")]
     pr: Option<String>,
@@ -117,6 +121,7 @@ impl DatabaseArgs {
         let options = [
             ("read", &self.read),
             ("write", &self.write),
+            (STYLE, &self.style),
             ("pr", &self.pr),
             ("pw", &self.pw),
             ("min-insync", &self.min_insync),
@@ -331,6 +336,7 @@ impl DatabaseArgs {
             ("--rf", self.rf.is_some()),
             ("--read", self.read.is_some()),
             ("--write", self.write.is_some()),
+            ("--style", self.style.is_some()),
             ("--pr", self.pr.is_some()),
             ("--pw", self.pw.is_some()),
             ("--min-insync", self.min_insync.is_some()),

@@ -5,15 +5,17 @@ use std::path::Path;
 use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
 use quorate_knowledge::cluster::Deployment;
-use quorate_knowledge::databases::settings::DatabaseConfig;
+use quorate_knowledge::databases::settings::{DatabaseConfig, STYLE, Style};
 use quorate_knowledge::explain::{
     Asked, Conclusion, Lint, Options, Question, Review, Search, Unmet,
 };
-use quorate_knowledge::workloads::{Caveats, RunSpec};
+use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{
-    Document, Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements,
-    skipped_junit, steps_text, unmet_in_simulation, wrap,
+    Drawn, Explained, OtherStyle, Required, guarantee_json, guarantee_text, measured_requirements,
+    steps_facts, unmet_in_simulation,
 };
+use quorate_output::view::Extent;
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::campaigns::recommend::{Candidate, rank};
 use quorate_runs::judge::gate;
 
@@ -21,8 +23,8 @@ use super::Exit;
 use super::database::{DatabaseArgs, assignment};
 use super::files::{Kind, OutputFile, after_verdict, with_checksum};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended_on_screen, for_files, for_gate, for_remedy, for_zones, on_screen};
-use super::output::OutputArgs;
+use super::next::{self, Next, for_files, for_gate, for_remedy, for_zones};
+use super::output::{OutputArgs, completed};
 use super::question::under_faults;
 use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
@@ -71,8 +73,27 @@ pub(super) struct Circumstances<'a> {
     /// The file for a picture of the cluster.
     pub(super) svg: Option<&'a OutputFile>,
     pub(super) output: OutputArgs,
-    /// The analysis of the cluster that simulates these settings, as text to append and as JSON.
-    pub(super) model: &'a dyn Fn(&DatabaseConfig) -> Result<(String, serde_json::Value)>,
+    /// The analysis of the cluster that simulates these settings, as facts to append and as JSON.
+    pub(super) model: &'a dyn Fn(&DatabaseConfig) -> Result<(Facts, serde_json::Value)>,
+    /// Whether the user has given only N, R and W, without saying which store they are for.
+    pub(super) is_style_open: bool,
+    /// Whether the JSON is that of the model alone, as it is for quorums of which nothing but figures is asked.
+    pub(super) has_json_of_model: bool,
+}
+
+/// The same question for a last-write-wins store.
+fn other_style(Search { options, question, asked, .. }: Search<'_>) -> Option<OtherStyle> {
+    let mut options = options.clone();
+    options.settings.push((STYLE.to_owned(), Style::LastWriteWins.name().to_owned()));
+    let deployment = options.deployment().ok().filter(|_| !asked.needs_simulation)?;
+    let review = deployment.survey(question).ok()?;
+    let answers = deployment.answers(&review, question, &asked).ok()?;
+    let conclusion = deployment.conclude(&review, &answers, question, &asked);
+    Some(OtherStyle {
+        outcome: conclusion.map(|conclusion| conclusion.outcome().clone()),
+        misses: answers.misses(&review),
+        answer: review.groups.into_iter().next()?.answer,
+    })
 }
 
 /// The probability that each node is down; `None` if none is given.
@@ -119,23 +140,27 @@ impl QuestionArgs {
         let headline = gate::headline(&Conclusion::of_runbook(workload));
         let promise = workload.promise();
         let steps = workload.step_answers();
-        let text = wrap(&headline.to_string(), 0, 2)
-            + &steps_text(&steps, self.details)
-            + "\n"
-            + &guarantee_text(workload, &promise, &[]);
-        if let Some(path) = &self.junit {
-            path.write_view(|| {
-                Document::new(&headline, Caveats::NONE)
-                    .with_body(&text)
-                    .junit(("explain", &workload.name))
-            });
-        }
+        let mut facts = steps_facts(&steps, self.is_detailed());
+        facts.listing(Rank::Decides, &guarantee_text(workload, &promise, &[]));
+        let answer = completed(Answer::new(headline.clone(), facts), &|_| None);
         let mut json = guarantee_json(workload, &promise, &[], None);
         json["runbook_is_safe"] = headline.as_expected.into();
         json["steps"] = serde_json::json!(steps);
         json["headline"] = serde_json::json!(headline);
-        output.print(|| json, || text)?;
-        Ok(Exit::of_headline(&headline))
+        self.shown(output).show(("explain", &workload.name), &answer, &answer, &|| json.clone())
+    }
+
+    pub(super) fn is_detailed(&self) -> bool {
+        super::terminal::extent(self.details) == Extent::All
+    }
+
+    fn shown(&self, output: OutputArgs) -> Shown<'_> {
+        Shown {
+            output,
+            is_detailed: self.is_detailed(),
+            markdown: self.markdown.as_ref(),
+            junit: self.junit.as_ref(),
+        }
     }
 
     /// The first of these options that is about one cluster.
@@ -172,12 +197,7 @@ impl QuestionArgs {
         let requirements = self.as_gate().requirements.of_theory();
         let question =
             self.requirements.question(&Deployment::default(), under_faults(nemesis)?)?;
-        let shown = Shown {
-            output,
-            is_detailed: self.details,
-            markdown: self.markdown.as_ref(),
-            junit: self.junit.as_ref(),
-        };
+        let shown = self.shown(output);
         self.repository.lint(
             database,
             Lint { requirements: &requirements, question: &question },
@@ -188,6 +208,7 @@ impl QuestionArgs {
     fn draw(
         &self,
         explained: &Explained<'_>,
+        answer: &Answer,
         question: &Question,
         svg: Option<&OutputFile>,
     ) -> Result<()> {
@@ -195,7 +216,7 @@ impl QuestionArgs {
             &explained.deployment.diagram(explained.review, question).map_err(Error::msg)?;
         let drawn = Drawn { explained, diagram };
         svg.map(|path| path.write(&drawn.svg())).transpose()?;
-        self.html.as_ref().map_or(Ok(()), |path| path.write(&drawn.page()))
+        self.html.as_ref().map_or(Ok(()), |path| path.write(&drawn.page(answer)))
     }
 
     /// Adds what each group misses in a simulation. Returns whether that was complete.
@@ -252,23 +273,13 @@ impl QuestionArgs {
             .collect()
     }
 
-    fn text(&self, explained: &Explained<'_>, figures: &str, search: Search<'_>) -> String {
-        let mut screen = explained.screen();
-        *screen.part() += figures;
-        match explained.verdict() {
-            Some(headline) => {
-                ended_on_screen(&screen, self.details, &headline, |line| self.next(&line, search))
-            }
-            None => {
-                let groups = &explained.review.groups;
-                let is_weak = groups.iter().any(|group| !group.weaknesses.is_empty());
-                let next = if search.options.system.is_some() {
-                    for_remedy(&groups[0])
-                } else {
-                    (is_weak && !search.options.files.is_empty()).then(for_files).flatten()
-                };
-                on_screen(&screen, self.details, next)
-            }
+    /// The command that a user who has required nothing may want next.
+    fn next_without_verdict(review: &Review, options: &Options) -> Option<Next> {
+        let is_weak = review.groups.iter().any(|group| !group.weaknesses.is_empty());
+        if options.system.is_some() {
+            for_remedy(&review.groups[0])
+        } else {
+            (is_weak && !options.files.is_empty()).then(for_files).flatten()
         }
     }
 
@@ -342,6 +353,10 @@ impl QuestionArgs {
         let explained = Explained {
             fixes: self.fixes(search, review, circumstances.folder),
             has_runbook: question.has_runbook(),
+            has_hazards: question.hazards.clock_skew
+                || question.hazards.lost_unsynced
+                || question.hazards.wiped,
+            other_style: circumstances.is_style_open.then(|| other_style(search)).flatten(),
             deployment,
             review,
             required,
@@ -349,30 +364,56 @@ impl QuestionArgs {
             conclusion,
             is_detailed: self.details,
         };
+        self.show(&explained, circumstances, search)
+    }
+
+    fn show(
+        &self,
+        explained: &Explained<'_>,
+        circumstances: &Circumstances<'_>,
+        search: Search<'_>,
+    ) -> Result<Exit> {
+        let review = explained.review;
         let (figures, model) = (circumstances.model)(&review.groups[0].answer.guarantee.config)?;
         let is_page = self.markdown.as_deref() == Some(Path::new("-"));
         if is_page && circumstances.output.json {
             bail!("--markdown without a file conflicts with --json; expected one of the two");
         }
-        if let Some(path) = self.markdown.as_ref().filter(|_| !is_page) {
-            path.write_view(|| explained.markdown());
-        }
-        if let Some(path) = &self.junit {
-            let name = ("explain", deployment.system.as_str());
-            let junit = match explained.verdict() {
-                Some(headline) => {
-                    Document::new(&headline, Caveats::NONE).with_body(&explained.text()).junit(name)
+        let answer_of = |is_detailed| {
+            let mut answer = Explained { is_detailed, ..explained.clone() }.answer();
+            answer.facts.append(figures.clone());
+            completed(answer, &|_| None)
+        };
+        let mut answer = answer_of(self.is_detailed());
+        let is_judged = answer.verdict().is_some();
+        // A search for other settings can take a while, and JSON has no place for its result.
+        if !circumstances.output.hides_progress() && (!is_judged || answer.exit_code() != 0) {
+            next::add_to(&mut answer, &|line| {
+                if is_judged {
+                    self.next(&line, search)
+                } else {
+                    Self::next_without_verdict(review, search.options)
                 }
-                None => skipped_junit(name),
-            };
-            path.write_view(|| junit);
+            });
         }
         if circumstances.svg.is_some() || self.html.is_some() {
-            after_verdict("drawing", || self.draw(&explained, &question, circumstances.svg));
+            after_verdict("drawing", || {
+                self.draw(explained, &answer, search.question, circumstances.svg)
+            });
         }
-        let text =
-            || if is_page { explained.markdown() } else { self.text(&explained, &figures, search) };
-        circumstances.output.print(|| explained.json(model), text)?;
-        Ok(explained.verdict().map_or(Exit::AsExpected, |verdict| Exit::of_headline(&verdict)))
+        let in_full = if self.markdown.is_some() { answer_of(true) } else { answer.clone() };
+        let json = || {
+            if circumstances.has_json_of_model {
+                model.clone()
+            } else {
+                explained.json(model.clone())
+            }
+        };
+        self.shown(circumstances.output).show(
+            ("explain", &explained.deployment.system),
+            &answer,
+            &in_full,
+            &json,
+        )
     }
 }

@@ -8,6 +8,7 @@ use anyhow::Result;
 use quorate_checker::{Budget, Format, HistoryOptions};
 use quorate_harness::promise::Condition;
 use quorate_harness::support::escape::shell_path;
+use quorate_harness::support::text::NOTICE;
 use quorate_output::report::{Subject, VerdictFile};
 use quorate_runs::campaigns::nightly::FINDINGS;
 use quorate_runs::judge::{Headline, read_as};
@@ -72,7 +73,11 @@ pub(super) fn try_to_write(dir: &Path, title: &str) -> Option<VerdictFile> {
         let titled = Subject { title: title.to_owned(), ..subject(dir)? };
         save_page(dir, &titled).map(|_| titled.result)
     });
-    written.inspect_err(|error| tracing::warn!("{} has no report: {error:#}", dir.display())).ok()
+    written
+        .inspect_err(
+            |error| tracing::warn!(target: NOTICE, "{} has no report: {error:#}", dir.display()),
+        )
+        .ok()
 }
 
 /// The same, unless the run has a report, or is one of an earlier release.

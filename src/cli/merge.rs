@@ -104,14 +104,15 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
     for (done, shards) in campaigns.iter().enumerate() {
         if let Some(mut earlier) = last.take() {
             if !earlier.is_saved() {
-                args.outcome.print(&mut earlier, nights, true, &|_, _| None)?;
+                args.outcome.print(&mut earlier, nights, &|_, _| None)?;
                 super::print_aside(&format!(
                     "quorate: {} more campaigns were not merged",
                     campaigns.len() - done
                 ));
                 return Ok(Exit::NotAsExpected);
             }
-            earlier.write_for_ci(&args.outcome.ci);
+            let answer = earlier.answer(nights);
+            earlier.write_for_ci(&args.outcome.ci, &answer);
             let night = &earlier.concluded.night;
             super::print_aside(&format!("{}: {}", night.about.started, night.headline));
             worst = worst.or_worse(Exit::of_headline(&night.headline));
@@ -127,7 +128,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
         last = Some(outcome.conclude(nights, (interrupt, None), args.outcome.hides_progress())?);
     }
     let mut last = last.context("nothing to merge")?;
-    let exit = args.outcome.print(&mut last, nights, true, &|_, _| None);
+    let exit = args.outcome.print(&mut last, nights, &|_, _| None);
     last.publish(nights, &[]);
     Ok(worst.or_worse(exit?))
 }

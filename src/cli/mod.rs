@@ -3,6 +3,7 @@
 //! Exit codes follow Jepsen: 0 as expected, 1 violation or unmet expectation, 2 inconclusive, 254 invalid arguments
 //! or input, 255 internal error. With `--json`, errors are JSON, too.
 
+mod accept;
 mod budget;
 pub(crate) mod builtin;
 mod calibrate;
@@ -81,6 +82,7 @@ use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use quorate_harness::compat::release::Release;
 use quorate_harness::support::escape;
 use quorate_output::report::set_columns;
+use quorate_runs::answer::Answer;
 use quorate_runs::compat;
 use quorate_runs::judge::Headline;
 use quorate_runs::support::version;
@@ -149,6 +151,8 @@ enum Command {
     Merge(merge::MergeArgs),
     /// Run saved findings as regression tests.
     Regress(regress::RegressArgs),
+    /// Accept the findings and changes of the latest night, with a reason.
+    Accept(accept::AcceptArgs),
     /// Write an HTML report of runs, a history, a campaign or an archive.
     Report(report::ReportArgs),
     /// Browse runs, a campaign or an archive with a web browser.
@@ -192,6 +196,10 @@ enum Exit {
 }
 
 impl Exit {
+    fn of_answer(answer: &Answer) -> Self {
+        answer.verdict().map_or(Self::AsExpected, Self::of_headline)
+    }
+
     fn of_headline(headline: &Headline) -> Self {
         match headline.exit_code() {
             0 => Self::AsExpected,
@@ -280,6 +288,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Merge(args) => merge::merge(&args),
         Command::Regress(args) => regress::regress(&args),
+        Command::Accept(args) => accept::accept(&args),
         Command::Report(args) => report::report(&args),
         Command::Serve(args) => serve::serve(&args),
         Command::Replay(args) => replay::replay(&args),

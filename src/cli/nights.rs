@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result, anyhow};
 use clap::Args;
+use quorate_harness::support::text::NOTICE;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_output::report::{href, trend_page};
 use quorate_runs::campaigns::nightly::{
@@ -94,6 +95,10 @@ impl Nights<'_> {
 
     pub(super) fn page(&self) -> Option<PathBuf> {
         self.target().map(|archive| archive.dir().join(PAGE))
+    }
+
+    pub(super) fn known_file(&self) -> Option<&Path> {
+        self.args.known.as_deref()
     }
 
     pub(super) fn label(&self) -> Option<&str> {
@@ -186,7 +191,7 @@ impl Nights<'_> {
             let _ = write_page();
             let left = archive.prune(limits, in_use, &lock)?;
             if left > limits.bytes {
-                tracing::warn!(
+                tracing::warn!(target: NOTICE,
                     "{} has {:.2} MB, more than --max-size: its page, latest summaries, findings and unfinished nights are never pruned",
                     dir.display(),
                     left as f64 / MEGABYTE as f64
@@ -195,7 +200,7 @@ impl Nights<'_> {
             write_page()
         };
         if let Err(error) = publish() {
-            tracing::warn!("the page lacks this night: {:#}", self.with_way_out(error));
+            tracing::warn!(target: NOTICE, "the page lacks this night: {:#}", self.with_way_out(error));
         }
     }
 

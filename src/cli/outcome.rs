@@ -6,30 +6,37 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Error, Result};
 use clap::Args;
 use quorate_checker::Cancel;
-use quorate_harness::support::escape::markdown_block;
+use quorate_harness::support::escape::{shell_path, shell_word};
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
 use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{
-    NightReport, Rank, Required, Screen, campaign_json, campaign_markdown, campaign_screen, entry,
-    episodes_screen, near_misses_text, scope_screen, wrap,
+    NightReport, Required, campaign_facts, campaign_json, episodes_facts, groups_facts,
+    near_misses_facts, scope_facts,
 };
+use quorate_output::view;
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::campaigns::nightly::{
-    Campaign, Change, Concluded, FINDINGS, Night, OfWorkload, no_time,
+    Campaign, Change, Concluded, FINDINGS, Night, OfWorkload, Saved, no_time,
 };
 use quorate_runs::campaigns::torture::{self, CampaignStore, FLOOD, Group, StoredRows, live};
 use quorate_runs::compat::json::to_json;
 use quorate_runs::judge::Mark;
 use serde_json::{Value as Json, json};
 
+use super::accept::{KNOWN, UNEXPLAINED};
 use super::files::{Provisional, after_verdict};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended_on_screen};
+use super::next::{self, Next};
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::reproductions::Reproductions;
 use super::vocabulary::Retyped;
-use super::{Exit, failure_page};
+use super::{Exit, failure_page, log};
+
+const PROVISIONAL: &str = "The night was interrupted, so the names of its findings may still change. Repeat the command to \
+                           finish the night before you accept a finding.";
 
 /// What becomes of the result of a campaign.
 #[derive(Debug, Clone, Args)]
@@ -82,8 +89,6 @@ pub(super) struct Reported {
     outcome: Outcome,
     pub(super) concluded: Concluded,
     misses: live::NearMisses,
-    /// Only of a campaign whose runs draw their guarantee or faults.
-    scope: Option<live::Scope>,
     episodes: Vec<live::EpisodeCoverage>,
     /// The folder with its saved findings.
     findings: PathBuf,
@@ -118,13 +123,59 @@ impl Outcome {
         {
             return Ok(());
         }
-        let concluded = campaign.conclude(&nights.memory(&campaign.dir)?, no_time())?;
-        let [junit, markdown] = for_ci(campaign, &concluded, &campaign.dir.join(FINDINGS), "");
-        self.provisional = ci.write_provisional(&junit, &markdown);
+        let mut concluded = campaign.conclude(&nights.memory(&campaign.dir)?, no_time())?;
+        self.describe(&mut concluded.night, Facts::default());
+        let (saved, folder) = (saved(&concluded), &campaign.dir.join(FINDINGS));
+        let report = NightReport { night: &concluded.night, saved: &saved, folder };
+        let mut answer = report.answer();
+        answer.facts.append(groups_facts(&campaign.workloads, &campaign.tally, Rank::Decides));
+        self.provisional = ci.write_provisional(&report.junit(&answer), &view::markdown(&answer));
         // If the disk is full, the final result reports that.
         let _ = self.store.save("result.json", &to_json(&result_json(campaign, &concluded.night))?);
         let _ = concluded.save_preliminary_summary(&campaign.dir);
         Ok(())
+    }
+
+    /// Stores in a night the facts that only its runs can tell, so that every later view has them.
+    fn describe(&self, night: &mut Night, of_real_runs: Facts) {
+        let Campaign { workloads, tally, missing, manifest, .. } = &self.campaign;
+        let version = manifest.workloads.first().and_then(|first| first.software.as_deref());
+        let mut facts =
+            campaign_facts(workloads, tally, &night.headline, missing.as_deref(), version);
+        if let Some(required) = &self.required {
+            // A finding that is accepted still violates something.
+            facts.append(
+                required.after_test(
+                    night.headline.mark == Mark::Holds && night.seen().next().is_none(),
+                ),
+            );
+        }
+        let qualifies = Rank::Weakens.only_if(night.headline.exit_code() != 1);
+        facts.entries(Rank::Weakens, "power", &self.power);
+        facts.append_at_most(Rank::Decides.only_if(qualifies == Rank::Weakens), of_real_runs);
+        let is_allowed = |group: &Group| {
+            !group.is_failure
+                && group.finding != FLOOD
+                && workloads[group.workload_index].expect.is_of_guarantee()
+        };
+        if tally.groups.iter().any(is_allowed) {
+            let text = "To fail on anomalies that the settings allow, add --expect linearizable.";
+            facts.entry(Rank::Background, "note", text);
+        }
+        let is_cut_short = |one: &&OfWorkload| one.software.is_none() && 2 * one.failed > one.runs;
+        for OfWorkload { name, failed, runs, .. } in night.workloads.iter().filter(is_cut_short) {
+            let of = if workloads.len() > 1 { format!(" of {name}") } else { String::new() };
+            facts.entry(
+                qualifies,
+                "note",
+                &format!("{failed} of {runs} runs{of} ended at a finding, and tested little else."),
+            );
+        }
+        night.facts = facts;
+        for workload in &night.workloads {
+            night.about.caveats.entry(workload.name.clone()).or_default().warnings =
+                log::warnings();
+        }
     }
 
     /// Gives each group its reproduction. All are saved before the first is shrunk, which may take all the time.
@@ -163,9 +214,9 @@ impl Outcome {
             self.campaign.conclude(&nights.memory(&dir)?, limit.cancel())
         });
         limit.end();
-        let concluded = concluded?;
+        let mut concluded = concluded?;
         concluded.runs().for_each(|(id, run)| failure_page::write(run, &id));
-        let (mut misses, mut scope) = (live::NearMisses::default(), None);
+        let (mut misses, mut of_real_runs) = (live::NearMisses::default(), Facts::default());
         let mut episodes = Vec::new();
         if self.campaign.workloads.iter().any(RunSpec::is_real) {
             let rows = StoredRows::read(&dir)?.rows;
@@ -174,10 +225,18 @@ impl Outcome {
             misses = live::nearest_misses(&self.store, &rows);
             if let [one] = &self.campaign.workloads[..]
                 && !one.varied.is_empty()
+                && let Some(scope) = live::Scope::of(&self.store, &rows, one)
             {
-                scope = live::Scope::of(&self.store, &rows, one);
+                of_real_runs = scope_facts(
+                    one,
+                    self.campaign.manifest.workloads[0].software.as_deref(),
+                    &scope,
+                );
             }
+            of_real_runs.append(episodes_facts(&episodes));
+            of_real_runs.append(near_misses_facts(misses));
         }
+        self.describe(&mut concluded.night, of_real_runs);
         self.unsaved.note(concluded.save_findings(&dir));
         if nights.target().is_none() {
             self.unsaved.note(concluded.save_folders(&dir));
@@ -186,7 +245,6 @@ impl Outcome {
             outcome: self,
             concluded,
             misses,
-            scope,
             episodes,
             findings: dir.join(FINDINGS),
             place: None,
@@ -230,18 +288,8 @@ fn result_json(Campaign { manifest, tally, .. }: &Campaign, night: &Night) -> Js
     json
 }
 
-/// JUnit XML and Markdown. `folder` has the saved findings, and `tested` is plain text.
-fn for_ci(campaign: &Campaign, concluded: &Concluded, folder: &Path, tested: &str) -> [String; 2] {
-    let saved = concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
-    let report = NightReport { night: &concluded.night, saved: &saved, folder };
-    let markdown = if concluded.remembers {
-        report.markdown()
-    } else {
-        campaign_markdown(&campaign.workloads, &campaign.tally, &concluded.night.headline)
-            + &report.details()
-    };
-    let tested = if tested.is_empty() { String::new() } else { markdown_block(tested) };
-    [report.junit(), markdown + &tested]
+fn saved(concluded: &Concluded) -> SortedMap<String, Saved> {
+    concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect()
 }
 
 impl Reported {
@@ -251,12 +299,12 @@ impl Reported {
     }
 
     /// Writes JUnit XML and Markdown, in place of those from before shrinking.
-    pub(super) fn write_for_ci(&mut self, ci: &CiArgs) {
-        let tested = self.tested().whole();
-        let [junit, markdown] =
-            for_ci(&self.outcome.campaign, &self.concluded, &self.findings, &tested);
+    pub(super) fn write_for_ci(&mut self, ci: &CiArgs, answer: &Answer) {
+        let saved = saved(&self.concluded);
+        let report =
+            NightReport { night: &self.concluded.night, saved: &saved, folder: &self.findings };
         // In this order, a kill leaves both summaries rather than none.
-        ci.write(&junit, &markdown);
+        ci.write(&report.junit(answer), &view::markdown(answer));
         if let Some(provisional) = self.outcome.provisional.take() {
             after_verdict("writing", || {
                 provisional
@@ -284,7 +332,7 @@ impl Reported {
     }
 
     /// The reports of the findings in real nodes: those in the archive, if it has them.
-    fn reports(&self) -> Screen {
+    fn reports(&self) -> Facts {
         let saved = self.concluded.saved();
         let repeats_of = |id: &str| saved.iter().find(|one| one.id() == id)?.finding.repeats;
         let all: Vec<(String, &Path)> = self.concluded.runs().collect();
@@ -293,116 +341,54 @@ impl Reported {
         ordered.sort_by_key(|(id, run)| {
             (all.iter().position(|(_, other)| other == run), repeats_of(id).is_none())
         });
-        let mut filed = Vec::new();
-        let line = |(id, run): (String, &Path)| {
+        let (mut facts, mut filed) = (Facts::default(), Vec::new());
+        for (id, run) in ordered {
             let places = [self.findings.join(&id), run.to_owned()];
-            let dir = places.iter().find(|dir| dir.join("report.html").is_file())?;
-            let mut lines = format!("report       {}\n", dir.join("report.html").display());
+            let Some(dir) = places.iter().find(|dir| dir.join("report.html").is_file()) else {
+                continue;
+            };
+            facts.code(Rank::Decides, "report", &dir.join("report.html").to_string_lossy());
             // One text has all findings of its run.
-            if filed.contains(&run.to_owned()) {
-                entry(
-                    &mut lines,
-                    "note",
-                    &format!(
-                        "{id} comes from the same run as a finding above, so file only that text."
-                    ),
+            if filed.contains(&run) {
+                let text = format!(
+                    "{id} comes from the same run as a finding above, so file only that text."
                 );
+                facts.entry(Rank::Decides, "note", &text);
             } else if dir.join(live::ISSUE).is_file() {
-                filed.push(run.to_owned());
-                lines += &format!("to file      {}\n", dir.join(live::ISSUE).display());
+                filed.push(run);
+                facts.code(Rank::Decides, "to file", &dir.join(live::ISSUE).to_string_lossy());
             }
-            if let Some(repeats) = repeats_of(&id) {
-                entry(&mut lines, "repeated", &repeats.to_string());
-            }
-            Some(lines)
-        };
-        let mut screen = Screen::default();
-        for (place, lines) in ordered.into_iter().filter_map(line).enumerate() {
-            match place {
-                0 => *screen.part() += &format!("\n{lines}"),
-                _ => *screen.optional(Rank::Important) += &lines,
-            }
+            repeats_of(&id)
+                .iter()
+                .for_each(|repeats| facts.entry(Rank::Decides, "repeated", &repeats.to_string()));
         }
-        screen
+        facts
     }
 
-    /// The guarantees, audits and episodes of runs on real nodes.
-    fn tested(&self) -> Screen {
-        let Campaign { workloads, manifest, .. } = &self.outcome.campaign;
-        let mut screen = Screen::default();
-        if let Some(scope) = &self.scope {
-            screen = scope_screen(&workloads[0], manifest.workloads[0].software.as_deref(), scope);
-        }
-        screen.append(episodes_screen(&self.episodes));
-        screen
-    }
-
-    /// `page` is the page of the archive.
-    fn screen(&self, report: &NightReport<'_>, page: Option<PathBuf>) -> Screen {
-        let Outcome { campaign, power, time, required, .. } = &self.outcome;
-        let Campaign { workloads, tally, missing, manifest, dir, .. } = campaign;
-        let Concluded { night, remembers, .. } = &self.concluded;
-        let mut shown = tally.clone();
+    /// The answer of its night, with its files.
+    pub(super) fn answer(&self, nights: &Nights) -> Answer {
+        let Outcome { campaign, time, is_interrupted, .. } = &self.outcome;
+        let Campaign { workloads, tally, manifest, dir, .. } = campaign;
+        let (night, saved) = (&self.concluded.night, saved(&self.concluded));
+        let mut answer = NightReport { night, saved: &saved, folder: &self.findings }.answer();
+        let facts = &mut answer.facts;
         // A finding that was not shrunk has no file of its own, so only its group can say how to reproduce it.
-        let has_files = *remembers && night.seen().all(|finding| !finding.is_provisional);
-        shown.groups.retain(|group| !(has_files && group.is_failure));
-        let mut screen =
-            Screen::from(wrap(&night.headline.to_string(), 0, 2) + "\n" + &report.changes());
-        if let Some(required) = required {
-            // A finding that is accepted still violates something.
-            let has_passed = night.headline.mark == Mark::Holds && night.seen().next().is_none();
-            *screen.part() += &required.after_test(has_passed);
-        }
-        screen.append(campaign_screen(workloads, &shown, &night.headline, missing.as_deref()));
-        for (place, line) in power.iter().enumerate() {
-            entry(screen.part(), if place == 0 { "power" } else { "" }, line);
-        }
-        screen.append(if *remembers {
-            report.findings(self.outcome.is_interrupted)
-        } else {
-            report.identifiers().into()
-        });
-        screen.append(self.reports());
-        screen.part().push('\n');
-        let mut tested = self.tested();
-        tested.append(report.caveats());
-        if night.headline.exit_code() == 1 {
-            tested.make_optional(Rank::Important);
-        }
-        screen.append(tested);
+        let lacks_files =
+            night.seen().any(|finding| finding.is_provisional || !saved.contains_key(&finding.id));
+        facts.append(groups_facts(workloads, tally, Rank::Decides.only_if(lacks_files)));
+        facts.append(self.reports());
         if self.is_saved()
             && manifest.is_of_another_version()
             && tally.groups.iter().any(|group| group.file.is_none())
         {
-            let version = &manifest.quorate;
-            let why =
-                format!("only quorate {version}, which found them, can reproduce some findings");
-            entry(screen.part(), "note", &why);
-        }
-        let is_allowed = |group: &Group| {
-            !group.is_failure
-                && group.finding != FLOOD
-                && workloads[group.workload_index].expect.is_of_guarantee()
-        };
-        if tally.groups.iter().any(is_allowed) {
-            entry(
-                screen.part(),
-                "note",
-                "These settings allow the anomalies that are marked \"found\", so they do not fail the campaign. To fail on them, add --expect linearizable.",
-            );
-        }
-        let is_cut_short = |it: &OfWorkload| it.software.is_none() && 2 * it.failed > it.runs;
-        if let Some(one) = night.workloads.iter().find(|it| *remembers && is_cut_short(it)) {
             let why = format!(
-                "{} of {} runs of {} ended at a finding, and tested little else",
-                one.failed, one.runs, one.name
+                "only quorate {}, which found them, can reproduce some findings",
+                manifest.quorate
             );
-            let has_failed = night.headline.exit_code() == 1;
-            entry(
-                if has_failed { screen.optional(Rank::Helpful) } else { screen.part() },
-                "note",
-                &why,
-            );
+            facts.entry(Rank::Weakens, "note", &why);
+        }
+        if *is_interrupted && night.seen().next().is_some() {
+            facts.warn(&[PROVISIONAL.to_owned()]);
         }
         if let Some(time) = time {
             let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
@@ -412,16 +398,47 @@ impl Reported {
             } else {
                 String::new()
             };
-            entry(
-                screen.optional(Rank::Background),
-                "time",
-                &format!("The runs took {all}.{more}"),
-            );
+            facts.entry(Rank::Background, "time", &format!("The runs took {all}.{more}"));
         }
-        *screen.optional(Rank::Detail) += &near_misses_text(self.misses);
-        *screen.part() += &format!("stored       {}\n", dir.join("rows.jsonl").display());
-        screen.part().extend(page.map(|page| format!("page         {}\n", page.display())));
-        screen
+        let page = nights.page().filter(|_| self.place.is_some());
+        facts.code(
+            Rank::Decides.only_if(page.is_none()),
+            "stored",
+            &dir.join("rows.jsonl").to_string_lossy(),
+        );
+        page.iter().for_each(|page| facts.code(Rank::Decides, "page", &page.to_string_lossy()));
+        facts.warn(&log::warnings());
+        answer
+    }
+
+    /// The command that accepts all that has failed a night; `None` if nothing remembers it, or its names may still change.
+    fn acceptance(&self, nights: &Nights) -> Option<Next> {
+        let Concluded { night, remembers, .. } = &self.concluded;
+        let has_findings =
+            night.seen().any(|finding| finding.status.fails() && finding.reason.is_none());
+        let has_changes =
+            night.changes.iter().any(|change| change.is_open() && change.reason.is_none());
+        if !*remembers
+            || self.outcome.is_interrupted
+            || !self.is_saved()
+            || !night.has_final_names()
+        {
+            return None;
+        }
+        let purpose = match (has_findings, has_changes) {
+            (true, true) => "Fix the findings and undo the change, or accept both with your reason",
+            (true, false) => "Fix the findings, or accept them with your reason",
+            (false, true) => "Undo the change, or accept it with your reason",
+            (false, false) => return None,
+        };
+        let dir = nights.target().map_or(&*self.outcome.campaign.dir, |archive| archive.dir());
+        let known = shell_path(nights.known_file().unwrap_or(Path::new(KNOWN)));
+        let command = format!(
+            "quorate accept {} --known {known} --reason {}",
+            shell_path(dir),
+            shell_word(UNEXPLAINED)
+        );
+        Some(Next::new(purpose, command))
     }
 }
 
@@ -437,29 +454,29 @@ impl OutcomeArgs {
         &self,
         reported: &mut Reported,
         nights: &Nights,
-        is_detailed: bool,
         next: &dyn Fn(&Campaign, Retyped) -> Option<Next>,
     ) -> Result<Exit> {
-        reported.write_for_ci(&self.ci);
-        let night = &reported.concluded.night;
-        let exit = Exit::of_headline(&night.headline);
-        let saved =
-            reported.concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
-        let report = NightReport { night, saved: &saved, folder: &reported.findings };
+        let mut answer = reported.answer(nights);
+        let (night, exit) = (&reported.concluded.night, Exit::of_answer(&answer));
+        // No further run would undo a change.
+        let is_only_worse = night.changes.iter().any(Change::is_open)
+            && night.findings.iter().all(|finding| !finding.status.fails());
+        if exit == Exit::Unknown || exit == Exit::NotAsExpected && !is_only_worse {
+            next::add_to(&mut answer, &|line| next(&reported.outcome.campaign, line));
+        }
+        if let Some(acceptance) =
+            reported.acceptance(nights).filter(|_| exit == Exit::NotAsExpected)
+            && let Some(other) = answer.next.replace(acceptance.0)
+        {
+            answer.facts.entry(Rank::Decides, "remedy", &format!("{}:", other.purpose));
+            answer.facts.code(Rank::Decides, "remedy", &other.command);
+        }
+        reported.write_for_ci(&self.ci, &answer);
         if let Some(error) = reported.outcome.unsaved.0.take_if(|_| exit != Exit::NotAsExpected) {
             return Err(error);
         }
-        let page = nights.page().filter(|_| reported.place.is_some());
-        let text = || {
-            ended_on_screen(&reported.screen(&report, page), is_detailed, &night.headline, |line| {
-                // The text has said how to accept a change, and no further run would undo it.
-                let is_only_worse = exit == Exit::NotAsExpected
-                    && night.findings.iter().all(|it| !it.status.fails());
-                next(&reported.outcome.campaign, line)
-                    .filter(|_| !(is_only_worse && night.changes.iter().any(Change::is_open)))
-            })
-        };
-        if let Err(error) = self.output.print(|| reported.json(), text) {
+        if let Err(error) = self.output.print_answer(&answer, self.ci.details, &|| reported.json())
+        {
             // Nobody has seen the findings. Without its summary, the next night reports them.
             let is_unseen = exit == Exit::NotAsExpected;
             reported.place.iter().filter(|_| is_unseen).try_for_each(|it| Night::reopen(it))?;

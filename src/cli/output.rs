@@ -1,17 +1,19 @@
-//! Output: text or JSON on standard output, and files.
+//! Output: an answer in each view that was asked for, or else text or JSON on standard output.
 
 use std::io;
 
 use clap::Args;
 use quorate_harness::support::escape;
-use quorate_knowledge::workloads::Caveats;
-use quorate_output::report::Document;
+use quorate_output::view;
+use quorate_runs::answer::Answer;
 use quorate_runs::compat::json::to_json;
-use quorate_runs::judge::Headline;
 use serde::Serialize;
+use serde_json::{Value as Json, json};
 
 use super::files::{Kind, OutputFile, Provisional};
-use super::print;
+use super::next::{self, Next};
+use super::vocabulary::Retyped;
+use super::{Exit, log, print, terminal};
 
 /// What is printed on standard output.
 #[derive(Debug, Clone, Copy, Args)]
@@ -39,6 +41,22 @@ impl OutputArgs {
         self.print_serialized(|| to_json(&json()), text)
     }
 
+    /// Prints an answer as text, or the JSON of its command with its facts.
+    pub(super) fn print_answer(
+        self,
+        answer: &Answer,
+        has_details: bool,
+        json: &dyn Fn() -> Json,
+    ) -> io::Result<Exit> {
+        let with_facts = || {
+            let mut json = json();
+            json["facts"] = json!(answer.facts.essential());
+            json
+        };
+        self.print(with_facts, || view::terminal(answer, terminal::extent(has_details)))?;
+        Ok(Exit::of_answer(answer))
+    }
+
     /// Like [`Self::print`], for JSON that is text already.
     pub(super) fn print_serialized(
         self,
@@ -55,9 +73,21 @@ impl OutputArgs {
     }
 }
 
-/// Files for continuous integration.
+/// Adds the warnings of this command to its answer, and the next command unless all is as expected.
+pub(super) fn completed(mut answer: Answer, next: &dyn Fn(Retyped) -> Option<Next>) -> Answer {
+    answer.facts.warn(&log::warnings());
+    if answer.exit_code() != 0 {
+        next::add_to(&mut answer, next);
+    }
+    answer
+}
+
+/// Further views of an answer.
 #[derive(Debug, Clone, Args)]
 pub(super) struct CiArgs {
+    /// Also print the background of the answer, such as further figures and sources.
+    #[arg(long)]
+    pub(super) details: bool,
     /// Also write the result as JUnit XML.
     #[arg(long, value_name = "FILE", value_parser = Kind::Junit.option())]
     junit: Option<OutputFile>,
@@ -67,19 +97,22 @@ pub(super) struct CiArgs {
 }
 
 impl CiArgs {
-    /// Writes the requested files for a result that is one test, with the text of the terminal.
-    pub(super) fn write_result(
+    /// Shows an answer that is one test in every view that was asked for. `name` is the class and the name of that test.
+    pub(super) fn show(
         &self,
+        output: OutputArgs,
         name: (&str, &str),
-        headline: &Headline,
-        text: impl FnOnce() -> String,
-    ) {
-        if self.junit.is_none() && self.markdown.is_none() {
-            return;
+        answer: &Answer,
+        json: &dyn Fn() -> Json,
+    ) -> io::Result<Exit> {
+        self.write_answer(name, answer);
+        output.print_answer(answer, self.details, json)
+    }
+
+    pub(super) fn write_answer(&self, name: (&str, &str), answer: &Answer) {
+        if self.junit.is_some() || self.markdown.is_some() {
+            self.write(&view::junit(answer, name), &view::markdown(answer));
         }
-        let text = text();
-        let document = Document::new(headline, Caveats::NONE).with_body(&text);
-        self.write(&document.junit(name), &document.markdown());
     }
 
     /// Writes them for a result that may still change. Returns the Markdown, which the final result must withdraw.

@@ -10,13 +10,14 @@ use quorate_harness::world::WorldKind;
 use quorate_knowledge::workloads::{Overrides, Target};
 use quorate_nodes::live::{RunPaths, enter_own_mounts};
 use quorate_output::report::{ProbeReport, entry};
+use quorate_output::view;
 use quorate_runs::probe::{Plan, Probed, SEED};
 use quorate_runs::store::{RunDir, RunInfo};
 use quorate_runs::support::extra;
 
 use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
-use super::output::{CiArgs, OutputArgs};
+use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::target::TargetArgs;
 use super::vocabulary::Retyped;
@@ -79,9 +80,6 @@ pub(super) struct ProbeArgs {
     /// Also write the result as a page.
     #[arg(long, value_name = "FILE", value_parser = Kind::Page.option())]
     html: Option<OutputFile>,
-    /// Print all that is known, instead of one screen.
-    #[arg(long)]
-    details: bool,
     #[command(flatten)]
     ci: CiArgs,
     #[command(flatten)]
@@ -165,15 +163,12 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         }
     }
     let report = ProbeReport::new(&all, plans.len());
-    args.output.print(
-        || report.json(),
-        || super::next::on_screen(&report.screen(required.as_ref()), args.details, None),
-    )?;
-    args.ci.write(&report.junit(), &report.markdown());
+    let answer = completed(report.answer(required.as_ref()), &|_| None);
+    args.ci.write(&report.junit(&answer), &view::markdown(&answer));
     if let Some(file) = &args.html {
-        file.write_view(|| report.page());
+        file.write_view(|| report.page(&answer));
     }
-    Ok(Exit::of_headline(&report.headline))
+    Ok(args.output.print_answer(&answer, args.ci.details, &|| report.json())?)
 }
 
 fn plan_text(plan: &Plan) -> String {
@@ -217,7 +212,10 @@ fn carry_out(
 ) -> Result<Probed> {
     let name = &plan.name();
     if plan.workload.target.is_existing() {
-        quorate_harness::support::text::warn_once(&format!("the plan: {}", plan.steps().join(" ")));
+        quorate_harness::support::text::notify_once(&format!(
+            "the plan: {}",
+            plan.steps().join(" ")
+        ));
     }
     let dir = RunDir::create(&args.store, name, &RunInfo::begin(world, SEED))?;
     let paths = RunPaths {
@@ -227,7 +225,8 @@ fn carry_out(
     let probed = Progress::during_steps("probing", args.output.hides_progress(), |describe| {
         plan.run(world, &dir, &paths, &|experiment| describe(format!("{name}: {experiment}")))
     })?;
-    let page = ProbeReport::new(std::slice::from_ref(&probed), 1).page();
+    let report = ProbeReport::new(std::slice::from_ref(&probed), 1);
+    let page = report.page(&report.answer(None));
     extra::attempt("writing", || dir.replace("probe.html", |out| out.write_all(page.as_bytes())));
     Ok(probed)
 }

@@ -12,7 +12,9 @@ use quorate_harness::uses::Method;
 use quorate_knowledge::explain::Options;
 use quorate_knowledge::guarantee::RequiredModel;
 use quorate_knowledge::workloads::{Expectation, File, Overrides, RunSpec};
-use quorate_output::report::{configuration, counted, entry, wrap};
+use quorate_output::report::cluster;
+use quorate_output::report::counted;
+use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
 use quorate_runs::campaigns::prove::{
     self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
 };
@@ -23,9 +25,9 @@ use super::Exit;
 use super::database::DatabaseArgs;
 use super::files::{Kind, OutputFile, after_verdict};
 use super::interrupt::Interrupt;
-use super::next::{Next, ended};
+use super::next::Next;
 use super::number::number;
-use super::output::{CiArgs, OutputArgs};
+use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::question::Test;
 use super::requirements::{ToleranceArgs, model};
@@ -217,14 +219,12 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
         .and_then(|found| after_verdict("writing", || save(&found.workload, args.save.as_ref())));
     let headline = prove::headline(asked, &question, &proof);
     let json = || as_json(args, &question, &headline, &proof, saved.as_ref());
-    let text = || as_text(args, asked, &question, &headline, &proof, saved.as_ref());
-    args.output.print(json, || match saved {
-        // The text ends with the command that runs the counterexample.
-        Some(_) => text(),
-        None => ended(text(), &headline, |line| next(args, asked, &question, &proof, &line)),
-    })?;
-    args.ci.write_result(("prove", &question.workload.name), &headline, text);
-    Ok(Exit::of_headline(&headline))
+    let facts = facts(args, asked, &question, &proof, saved.as_ref());
+    // The facts of a counterexample end with the command that runs it.
+    let next =
+        |line| saved.is_none().then(|| next(args, asked, &question, &proof, &line)).flatten();
+    let answer = completed(Answer::new(headline.clone(), facts), &next);
+    Ok(args.ci.show(args.output, ("prove", &question.workload.name), &answer, &json)?)
 }
 
 /// The next command after an exploration without a counterexample.
@@ -269,23 +269,22 @@ fn violation(end: &End) -> Option<&Counterexample> {
     }
 }
 
-fn as_text(
+fn facts(
     args: &ProveArgs,
     asked: &RunSpec,
     question: &ExplorationPlan,
-    headline: &Headline,
     proof: &ExplorationResult,
     saved: Option<&Saved>,
-) -> String {
+) -> Facts {
     let workload = &question.workload;
     let promise = question.promise();
-    let mut text = wrap(&headline.to_string(), 0, 2);
-    text += &format!("\n{}: {}\n\n", workload.name, configuration(&workload.config));
+    let mut facts = Facts::default();
+    facts.paragraph(Rank::Decides, &cluster(workload, false, None));
     let scope =
         if asked.promise().condition < promise.condition { " within these bounds" } else { "" };
-    entry(&mut text, "bounds", &args.within(question));
-    entry(
-        &mut text,
+    facts.entry(Rank::Decides, "bounds", &args.within(question));
+    facts.entry(
+        Rank::Decides,
         "guaranteed",
         &format!("{}{scope}, because {}", promise.condition.name(), promise.because),
     );
@@ -295,21 +294,25 @@ fn as_text(
         format!("{} deep", counted(proof.depth.into(), "move")),
     ];
     let checked = proof.histories.len();
-    entry(&mut text, "explored", &format!("{}; {checked} histories checked", counts.join(", ")));
+    facts.entry(
+        Rank::Decides,
+        "explored",
+        &format!("{}; {checked} histories checked", counts.join(", ")),
+    );
     let mut left_out: Vec<String> =
         asked.omissions(Method::Exploration).iter().map(ToString::to_string).collect();
     left_out.extend(asked.runbook().map(|_| "the order of the steps of the runbook".to_owned()));
     left_out.extend(asked.has_deletes().then(|| "deletes".to_owned()));
     if !left_out.is_empty() {
-        entry(&mut text, "not tested", &left_out.join("; "));
+        facts.entry(Rank::Weakens, NOT_TESTED, &left_out.join("; "));
     }
     if workload.expect != Expectation::Linearizable {
-        entry(&mut text, "expected", workload.expect.name());
+        facts.entry(Rank::Decides, "expected", workload.expect.name());
     }
     if let (Some(found), Some(saved)) = (violation(&proof.end), saved) {
-        text += &script_text(&found.workload, saved);
+        facts.listing(Rank::Decides, &script_text(&found.workload, saved));
     }
-    text
+    facts
 }
 
 fn as_json(

@@ -1,6 +1,6 @@
 //! Names the nodes that faults can reach, before the first one. Others may depend on these nodes.
 
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::notify_once;
 use quorate_knowledge::databases::live::{Address, Existing};
 use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::counted;
@@ -25,7 +25,7 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
     if !discovered.nodes.iter().all(is_listed) {
         text += ". With ?members=listed, they only reach the nodes of the URL";
     }
-    warn_once(&text);
+    notify_once(&text);
 }
 
 /// Names the nodes that Quorate starts. Only those on other hosts need a warning, since their faults change the firewall.
@@ -38,7 +38,7 @@ pub(super) fn announce_own(workload: &RunSpec, hosts: &[String]) {
         tracing::info!("{}", reach(names));
     } else {
         let placed = names.iter().zip(hosts).map(|(name, host)| format!("{name} on {host}"));
-        warn_once(&reach(&placed.collect::<Vec<_>>()));
+        notify_once(&reach(&placed.collect::<Vec<_>>()));
     }
 }
 

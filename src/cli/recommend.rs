@@ -10,7 +10,7 @@ use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::guarantee::{Question, RequiredModel};
 use quorate_knowledge::topology::Domain;
-use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
+use quorate_output::report::{Background, ComparisonReport, PageHead, RecommendationReport};
 use quorate_runs::campaigns::compare::verdict::Compared;
 use quorate_runs::campaigns::compare::{
     Benchmark, Comparison, ComparisonPlan, FaultScenario, Length, Rates,
@@ -24,8 +24,8 @@ use super::compare::{MeasuringArgs, measure_levels};
 use super::database::{DatabaseArgs, all_settings};
 use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
-use super::next::{ended, for_requirements};
-use super::output::{CiArgs, OutputArgs};
+use super::next::for_requirements;
+use super::output::{CiArgs, OutputArgs, completed};
 use super::question::{Given, Sizes};
 use super::requirements::{RequirementArgs, simulate};
 
@@ -235,7 +235,6 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     });
     let mut notes = deployment.notes.clone();
     if let Some(choice) = best.and_then(|config| config.choice().ok()) {
-        notes.extend(choice.store_in_words().map(|store| format!("This is for {store}.")));
         notes.extend(choice.unusual_defaults(&dataset.settings).map(str::to_owned));
     }
     // The table only has the number of failed nodes, which does not say why a rack or a runbook stops operations.
@@ -252,6 +251,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         provenance: Some(&provenance),
     };
     let background = Background {
+        cluster: compared.shared_cluster(),
         load: results.points.first().map(|point| {
             format!(
                 "{}, {:.0} operations per second",
@@ -266,19 +266,15 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         nemesis: args.nemesis.clone().unwrap_or_default(),
         loses_rack: theory.zones.contains(&Domain::Rack),
     };
+    let answer =
+        completed(recommendation.answer(&background), &|line| for_requirements(&line, &theory));
     if let Some(path) = &args.html {
-        let advice = recommendation.text(&background);
-        let advice = advice.split("\n\n").take(2).collect::<Vec<_>>().join("\n\n");
         let chosen =
             ranked.first().filter(|best| best.missed.is_empty()).map(|best| best.candidate);
-        let answer = Some(PageAnswer::of_text(&advice, chosen).with_losses(&ranked, &candidates));
-        path.write_view(|| ComparisonReport(compared).page(answer));
+        let head = PageHead::of(&answer, chosen).with_losses(&ranked, &candidates);
+        path.write_view(|| ComparisonReport(compared).page(Some(head)));
     }
-    let (headline, text) = (recommendation.headline(), || recommendation.text(&background));
-    args.output.print(
-        || recommendation.json(&background),
-        || ended(text(), &headline, |line| for_requirements(&line, &theory)),
-    )?;
-    args.ci.write_result(("recommend", &deployment.system), &headline, text);
-    Ok(Exit::of_headline(&headline))
+    Ok(args.ci.show(args.output, ("recommend", &deployment.system), &answer, &|| {
+        recommendation.json(&background)
+    })?)
 }

@@ -6,11 +6,13 @@ use std::path::Path;
 
 use quorate_checker::{Gap, Verdict};
 use quorate_knowledge::workloads::Caveats;
-use quorate_output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
+use quorate_output::report::{VerdictFile, fit, gaps_of_run};
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::judge::Headline;
 use quorate_runs::record::gaps_beside;
 use quorate_runs::source::run_of;
 use quorate_runs::store::FAILURE;
+use quorate_runs::support::fit::fit_line;
 
 const HISTORY: &str = "history.jsonl";
 
@@ -63,11 +65,13 @@ impl RecordedRun {
         self.has_failed.then(|| Headline { text: fit(&headline.text), ..headline })
     }
 
-    /// Its result and caveats, as entries of a text.
-    pub(super) fn text(&self) -> String {
-        let Some(headline) = &self.headline else { return String::new() };
-        let mut out = "\n".to_owned();
-        entry(&mut out, "the run", &fit(&headline.to_string()));
-        out + &Document::new(headline, &self.caveats).details()
+    /// Its result and caveats.
+    pub(super) fn facts(&self) -> Facts {
+        let mut facts = Facts::default();
+        if let Some(headline) = &self.headline {
+            facts.entry(Rank::Weakens, "the run", &fit_line(&headline.to_string()));
+            facts.caveats(headline.mark, &self.caveats);
+        }
+        facts
     }
 }

@@ -12,7 +12,9 @@ use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_knowledge::databases::live::Existing;
 use quorate_knowledge::workloads::{File, Overrides, RunSpec, Target};
-use quorate_output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
+use quorate_output::report::{regressions_answer, regressions_junit};
+use quorate_output::view;
+use quorate_runs::answer::Rank;
 use quorate_runs::campaigns::nightly::{
     FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
     warn_of_deleted_findings,
@@ -27,10 +29,10 @@ use super::connect::discover_for_test;
 use super::database::DatabaseArgs;
 use super::interrupt::Interrupt;
 use super::locate::ContainerArgs;
-use super::next::{Next, ended};
+use super::next::Next;
 use super::nights::Nights;
 use super::number::number_in;
-use super::output::{CiArgs, OutputArgs};
+use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, live};
@@ -317,23 +319,21 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     for (run, id) in results.iter().filter_map(|test| Some((test.run.as_deref()?, &test.id))) {
         super::failure_page::write(run, id);
     }
-    args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results));
-    let json = || json!({ "version": 1, "headline": headline, "regressions": results });
-    let text = || {
-        let mut text = regressions_text(&headline, &results);
-        if headline.exit_code() == 1 && against.is_empty() {
-            let hint = "Each test ran the cluster in its own file; --against WORKLOAD or --like DATABASE runs today's cluster instead.";
-            text += &format!("\n{}", wrap(hint, 0, 0));
-        }
-        ended(text, &headline, |line| match results.iter().find_map(|test| test.run.as_ref()) {
+    let mut answer = regressions_answer(&headline, &results);
+    if headline.exit_code() == 1 && against.is_empty() {
+        let hint = "Each test ran the cluster in its own file; --against WORKLOAD or --like DATABASE runs today's cluster instead.";
+        answer.facts.paragraph(Rank::Weakens, hint);
+    }
+    let answer =
+        completed(answer, &|line| match results.iter().find_map(|test| test.run.as_ref()) {
             Some(run) => Some(Next::page(run)),
             None if headline.exit_code() == 2 && args.time.is_some() => Next::checked(
                 "This gives each test the runs that it needs",
                 &line.without(&["time-limit"]),
             ),
             None => None,
-        })
-    };
-    args.output.print(json, text)?;
-    Ok(Exit::of_headline(&headline))
+        });
+    args.ci.write(&regressions_junit(&results), &view::markdown(&answer));
+    let json = || json!({ "version": 1, "headline": headline, "regressions": results });
+    Ok(args.output.print_answer(&answer, args.ci.details, &json)?)
 }

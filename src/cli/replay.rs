@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_harness::simulator;
 use quorate_harness::world::WorldKind;
-use quorate_output::report::wrap;
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::judge::Mark;
 use quorate_runs::record::Recorder;
 use quorate_runs::replay::{self, Replayed};
@@ -18,7 +18,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::check::{Checked, check_run};
-use super::output::{CiArgs, OutputArgs};
+use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::recorded_run::RecordedRun;
 
@@ -78,22 +78,26 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
             })),
         })
     };
-    let text = || {
-        if let Some(Checked { headline: found, text, .. }) = &checked {
-            let [headline, found] = [&headline, found].map(|line| wrap(&line.to_string(), 0, 2));
-            return format!("{headline}\nThe stored history was checked instead:\n{found}\n{text}");
+    let mut facts = Facts::default();
+    if let Some(checked) = &checked {
+        facts.paragraph(
+            Rank::Decides,
+            &format!("The stored history was checked instead: {}", checked.headline),
+        );
+        facts.append(checked.facts.clone());
+    } else {
+        let digests = (info.digest.clone(), compared.digest.clone());
+        let (recorded, replayed) = compared.difference.as_ref().unwrap_or(&digests);
+        if headline.mark == Mark::Violated {
+            facts.code(Rank::Decides, "recorded", recorded);
+            facts.code(Rank::Decides, "replayed", replayed);
+        } else {
+            facts.code(Rank::Decides, "SHA-256", &compared.digest);
         }
-        let recorded = (info.digest.clone(), compared.digest.clone());
-        let (recorded, replayed) = compared.difference.as_ref().unwrap_or(&recorded);
-        let details = match headline.mark {
-            Mark::Violated => format!("  recorded  {recorded}\n  replayed  {replayed}\n"),
-            Mark::Holds | Mark::Inconclusive => format!("SHA-256 {}\n", compared.digest),
-        };
-        wrap(&headline.to_string(), 0, 2) + &details + &RecordedRun::of(dir.path()).text()
-    };
-    args.output.print(json, text)?;
-    args.ci.write_result(("replay", "same history"), &headline, text);
-    Ok(Exit::of_headline(&headline))
+        facts.append(RecordedRun::of(dir.path()).facts());
+    }
+    let answer = completed(Answer::new(headline.clone(), facts), &|_| None);
+    Ok(args.ci.show(args.output, ("replay", "same history"), &answer, &json)?)
 }
 
 /// Simulates the run again, up to the first difference.

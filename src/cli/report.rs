@@ -1,7 +1,7 @@
 //! `quorate report`.
 
 use std::fs::{self, File};
-use std::io::BufReader;
+use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -13,10 +13,12 @@ use quorate_checker::{
 use quorate_harness::support::escape::shell_path;
 use quorate_harness::world::WorldKind;
 use quorate_output::report::{
-    Contexts, Document, ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile,
-    behind, conditions, diagram_count, fit, href, isolation_levels, junit, markdown, one_line,
-    page_with, plots, runs_junit, runs_page, trend_page,
+    Contexts, ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind,
+    conditions, diagram_count, fit, href, isolation_levels, junit, markdown, one_line, page_with,
+    plots, runs_junit, runs_page, stored_answer, trend_page,
 };
+use quorate_output::view;
+use quorate_runs::answer::Answer;
 use quorate_runs::campaigns::nightly::{FINDINGS, Trend, has_nights};
 use quorate_runs::judge::{CheckedProperty, Headline, Until, combined, examine};
 use quorate_runs::source::ensure_readable_twice;
@@ -156,15 +158,10 @@ fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &OutputFile) -> Result<Exi
         |folder: &PathBuf| night.seen().all(|it| folder.join(format!("{}.toml", it.id)).exists());
     let folder = folders.rev().find(has_all).unwrap_or_default();
     let report = NightReport { night, saved: &trend.saved, folder: &folder };
-    args.ci.write(&report.junit(), &report.markdown());
+    let answer = report.answer();
+    args.ci.write(&report.junit(&answer), &view::markdown(&answer));
     path.write(&trend_page(&trend, &link))?;
-    print(&format!(
-        "{}: {}\n{}{}",
-        path.display(),
-        fit(&night.headline.to_string()),
-        report.changes(),
-        report.caveats().whole()
-    ))?;
+    print_written(args, path, &answer)?;
     Ok(Exit::AsExpected)
 }
 
@@ -253,13 +250,17 @@ fn of_one(args: &ReportArgs, source: &Path, path: &OutputFile, beside: &Path) ->
         Some(_) => replace(beside, |out| out.write_all(page.as_bytes()))?,
         None => path.write(&page)?,
     }
-    print(&format!(
-        "{}: {}\n{}",
-        path.display(),
-        one_line(result),
-        Document::from(result).details()
-    ))?;
+    print_written(args, path, &stored_answer(result))?;
     Ok(Exit::AsExpected)
+}
+
+/// Prints the path of a page, and the answer with which it begins.
+fn print_written(args: &ReportArgs, page: &Path, answer: &Answer) -> io::Result<()> {
+    print(&format!(
+        "{}: {}",
+        page.display(),
+        view::terminal(answer, super::terminal::extent(args.ci.details))
+    ))
 }
 
 /// `base` is the path from the page to the directory of the run.
@@ -268,12 +269,12 @@ fn contexts(dir: &Path, base: &Path, subject: &Subject) -> Contexts {
 }
 
 /// Writes `report.html` into the directory of a run.
-pub(super) fn save_page(dir: &Path, subject: &Subject) -> Result<Contexts> {
-    let contexts = contexts(dir, Path::new(""), subject);
-    replace(&dir.join("report.html"), |out| {
-        out.write_all(page_with(subject, &contexts).as_bytes())
-    })?;
-    Ok(contexts)
+pub(super) fn save_page(dir: &Path, subject: &Subject) -> Result<()> {
+    save_page_with(dir, subject, &contexts(dir, Path::new(""), subject))
+}
+
+fn save_page_with(dir: &Path, subject: &Subject, contexts: &Contexts) -> Result<()> {
+    replace(&dir.join("report.html"), |out| out.write_all(page_with(subject, contexts).as_bytes()))
 }
 
 /// Writes `report.html` and the plots into the directory of a run that has been checked.
@@ -282,12 +283,13 @@ pub(super) fn write_into(
     result: VerdictFile,
     certificate: Certificate,
     trace: Trace,
-) -> Result<Contexts> {
+    contexts: &Contexts,
+) -> Result<()> {
     let subject = subject(dir, result, certificate, trace)?;
-    let contexts = save_page(dir.path(), &subject)?;
+    save_page_with(dir.path(), &subject, contexts)?;
     // Drawing would take most of the time of the tests that judge hundreds of runs.
     if cfg!(test) {
-        return Ok(contexts);
+        return Ok(());
     }
     fs::create_dir_all(dir.file("plots"))
         .with_context(|| format!("cannot create plots in {}", dir.path().display()))?;
@@ -305,7 +307,7 @@ pub(super) fn write_into(
         "plots are only saved as SVG: {}",
         quorate_harness::support::feature::missing_feature("png")
     );
-    Ok(contexts)
+    Ok(())
 }
 
 /// The report of a run, from the files in its directory alone.

@@ -2,17 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
+use super::accept::UNEXPLAINED;
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 use quorate_knowledge::explain::{Accepted, Checkout, Lint};
-use quorate_knowledge::workloads::Caveats;
-use quorate_output::report::{Document, Linted, Required};
-use quorate_runs::judge::repository;
+use quorate_output::report::{Linted, Required};
+use quorate_output::view;
+use quorate_runs::answer::Answer;
 
 use super::database::DatabaseArgs;
 use super::files::{Kind, OutputFile, edit};
-use super::next::{Next, ended};
-use super::output::OutputArgs;
+use super::next::Next;
+use super::output::{OutputArgs, completed};
 use super::vocabulary::Retyped;
 use super::{Exit, print};
 
@@ -123,37 +124,47 @@ impl RepositoryArgs {
             required: &Required::of(lint.requirements),
             is_detailed: shown.is_detailed,
         };
-        if let Some(path) = shown.junit {
-            path.write_view(|| {
-                Document::new(&repository::headline(linted.report), Caveats::NONE)
-                    .with_body(&linted.text())
-                    .junit(("explain", "repository"))
-            });
-        }
+        let accept = |line: Retyped| {
+            let purpose = "Correct the files as described above. Or accept these findings, so that only new ones fail";
+            Next::checked(purpose, &line.with("accept-all", UNEXPLAINED))
+                .filter(|_| folder.is_some() && !report.findings.is_empty())
+        };
+        let answer = completed(linted.answer(), &accept);
         if let Some(path) = &self.sarif {
             path.write_view(|| format!("{:#}\n", linted.sarif()));
         }
-        if let Some(path) = shown.markdown.filter(|_| !is_page) {
-            path.write_view(|| linted.markdown());
-        }
-        let accept = |line: Retyped| {
-            let purpose = "Correct the files as described above. Or accept these findings, so that only new ones fail";
-            Next::checked(purpose, &line.with("accept-all", "Known, and not fixed yet."))
-                .filter(|_| folder.is_some() && !report.findings.is_empty())
-        };
-        shown.output.print(
-            || linted.json(),
-            || {
-                if is_page {
-                    linted.markdown()
-                } else {
-                    ended(linted.text(), &repository::headline(linted.report), accept)
-                }
-            },
-        )?;
+        let exit = shown.show(("explain", "repository"), &answer, &answer, &|| linted.json())?;
         if self.annotations {
             print(&linted.annotations())?;
         }
-        Ok(Exit::of_headline(&repository::headline(linted.report)))
+        Ok(exit)
+    }
+}
+
+impl Shown<'_> {
+    /// Whether the Markdown takes the place of the text.
+    fn is_page(&self) -> bool {
+        self.markdown.is_some_and(|path| **path == *Path::new("-"))
+    }
+
+    /// Shows an answer of `explain` in every view that was asked for. Its page for a design review has the answer `in_full`.
+    pub(super) fn show(
+        &self,
+        name: (&str, &str),
+        answer: &Answer,
+        in_full: &Answer,
+        json: &dyn Fn() -> serde_json::Value,
+    ) -> Result<Exit> {
+        if let Some(path) = self.junit {
+            path.write_view(|| view::junit(answer, name));
+        }
+        if self.is_page() {
+            self.output.print(json, || view::markdown_page(in_full))?;
+            return Ok(Exit::of_answer(answer));
+        }
+        if let Some(path) = self.markdown {
+            path.write_view(|| view::markdown_page(in_full));
+        }
+        Ok(self.output.print_answer(answer, self.is_detailed, json)?)
     }
 }

@@ -113,9 +113,6 @@ pub(super) struct RunArgs {
     /// Also copy the page of the run to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "record_only", value_parser = Kind::Page.option())]
     html: Option<OutputFile>,
-    /// Print all that is known instead of one screen, such as the result for each consistency model.
-    #[arg(long)]
-    details: bool,
     #[command(flatten)]
     keep: Keep,
     #[command(flatten)]

@@ -1,6 +1,5 @@
 //! `quorate check --stream`: in memory that does not grow with the history.
 
-use std::fmt::Write;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
@@ -10,11 +9,12 @@ use quorate_checker::{
 };
 use quorate_knowledge::workloads::NamedAnomaly;
 use quorate_output::report::counted;
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::judge::{CheckedProperty, Until, examine, named_anomalies};
 use quorate_runs::source::ensure_readable_twice;
 use serde_json::json;
 
-use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest, keys_text};
+use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Limits, Loading, Rest, keys_facts};
 use super::interrupt::while_reading;
 use super::recorded_run::RecordedRun;
 use super::source;
@@ -57,26 +57,31 @@ pub(super) fn check(
     assessment.add_keys(keys.valid as usize, keys.others.len());
     let verdict = assessment.conclusion().verdict();
     let first_gap = gaps.first().map(ToString::to_string);
-    let facts = Facts {
+    let loading = Loading {
         path,
         format: source.format,
         object: Object::Register,
         events: router.event_count(),
         operations: router.op_count(),
         keys: keys.count,
+        outcomes: router.outcomes(),
         truncated: source.truncated(),
         notes: first_gap.into_iter().chain(source.notes().to_vec()).collect(),
     };
-    let text =
-        facts.heading(verdict.name()) + &keys.text(&results, &anomalies, &gaps) + &run.text();
-    let json = facts.document(json!({
+    let json = loading.document(json!({
         "verdict": verdict.name(),
         "valid_keys_not_listed": keys.valid,
         "keys": keys.json(&results),
     }));
     let asked = CheckedProperty::of(Object::Register);
     let headline = asked.headline_naming(&anomalies, &assessment, limits.over());
-    Ok(Checked { headline, text, json, grounds: (asked, assessment) })
+    let facts = loading.facts(
+        verdict.name(),
+        headline.mark,
+        keys.facts(&results, &anomalies, &gaps),
+        run.facts(),
+    );
+    Ok(Checked { headline, facts, json, grounds: (asked, assessment) })
 }
 
 /// Refuses the options that need a whole history.
@@ -157,23 +162,26 @@ impl Keys {
         self.others.extend(self.invalid.drain(..).filter(|(key, _)| !is_explained(key)));
     }
 
-    /// The lines below the heading. `results` are those of the registers that were read again.
-    fn text(&self, results: &[KeyResult], anomalies: &[NamedAnomaly], gaps: &[Gap]) -> String {
-        let mut text = String::new();
+    /// `results` are those of the registers that were read again.
+    fn facts(&self, results: &[KeyResult], anomalies: &[NamedAnomaly], gaps: &[Gap]) -> Facts {
+        let mut facts = Facts::default();
+        if !gaps.iter().any(Gap::voids_violations) {
+            facts = keys_facts(results, anomalies);
+            if !self.others.is_empty() {
+                let count = counted(self.others.len() as u64, "more key");
+                facts.paragraph(Rank::Decides, &format!("Not linearizable either: {count}"));
+            }
+        }
         if self.valid > 0 {
-            let why = "no value is rewritten while reads may return it";
-            let valid = counted(self.valid, "key");
-            let _ = writeln!(text, "  {valid} checked by stream, since {why}");
+            let (valid, why) =
+                (counted(self.valid, "key"), "no value is rewritten while reads may return it");
+            facts.entry(
+                Rank::Background,
+                "method",
+                &format!("{valid} checked by stream, since {why}"),
+            );
         }
-        if gaps.iter().any(Gap::voids_violations) {
-            return text;
-        }
-        text += &keys_text(results, anomalies);
-        if !self.others.is_empty() {
-            let count = counted(self.others.len() as u64, "more key");
-            let _ = writeln!(text, "\nNot linearizable either: {count}");
-        }
-        text
+        facts
     }
 
     /// The registers that were read again, and the other invalid ones.

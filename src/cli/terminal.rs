@@ -3,6 +3,8 @@
 use std::io::{self, IsTerminal as _, Write};
 
 use quorate_harness::support::escape;
+use quorate_harness::support::text::notify_once;
+use quorate_output::view::Extent;
 
 /// Minimum width of text, even on a narrower terminal.
 const LEAST: usize = 60;
@@ -11,19 +13,22 @@ const MOST: usize = 100;
 /// Width of text if standard output is not a terminal.
 const USUAL: usize = 80;
 
-/// The lines of one screen.
-const LINES: usize = 30;
-
-/// The most lines of an answer; `None` if `QUORATE_LINES=0` asks for whole answers, as suits a log.
-pub(super) fn lines() -> Option<usize> {
-    let Ok(given) = std::env::var("QUORATE_LINES") else { return Some(LINES) };
-    let lines = given.parse().unwrap_or_else(|_| {
-        quorate_harness::support::text::warn_once(&format!(
-            "QUORATE_LINES={given} is ignored; expected a number"
-        ));
-        LINES
-    });
-    (lines > 0).then_some(lines)
+/// How much background an answer has. `QUORATE_LINES=0` means `--details`, as suits a log. Another number is room for it.
+pub(super) fn extent(has_details: bool) -> Extent {
+    let given = std::env::var("QUORATE_LINES").ok();
+    match given.as_deref().map(str::parse) {
+        _ if has_details => Extent::All,
+        None => Extent::Essential,
+        Some(Ok(0)) => Extent::All,
+        Some(Ok(lines)) => Extent::Lines(lines),
+        Some(Err(_)) => {
+            notify_once(&format!(
+                "QUORATE_LINES={} is ignored; expected a number",
+                given.unwrap_or_default()
+            ));
+            Extent::Essential
+        }
+    }
 }
 
 /// The width of text in columns.
@@ -43,7 +48,7 @@ fn shows_colours() -> bool {
     io::stdout().is_terminal() && !is_set("NO_COLOR") && !is_dumb
 }
 
-/// Colours the verdict signs at the beginning of lines and of requirements, if standard output shows colours.
+/// Colours the verdict signs at the beginning of lines, if standard output shows colours.
 pub(super) fn painted(text: &str) -> String {
     if !shows_colours() {
         return text.to_owned();
@@ -52,12 +57,7 @@ pub(super) fn painted(text: &str) -> String {
 }
 
 fn with_sign(whole: &str) -> String {
-    let labels = ["required ", "result "];
-    let line = labels
-        .iter()
-        .find_map(|label| whole.strip_prefix(label))
-        .unwrap_or(whole)
-        .trim_start_matches(' ');
+    let line = whole.strip_prefix("result ").unwrap_or(whole).trim_start_matches(' ');
     let margin = &whole[..whole.len() - line.len()];
     for (sign, colour) in [("✓", 32), ("✗", 31), ("?", 33)] {
         if let Some(rest) = line.strip_prefix(sign).filter(|rest| rest.starts_with(' ')) {

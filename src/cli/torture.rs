@@ -105,9 +105,6 @@ pub(super) struct TortureArgs {
     /// File of `quorate calibrate --save`, to report how likely these runs were to catch bugs.
     #[arg(long, value_name = "FILE")]
     calibration: Option<PathBuf>,
-    /// Print all that is known, instead of one screen.
-    #[arg(long)]
-    details: bool,
     #[command(flatten)]
     outcome: OutcomeArgs,
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
@@ -425,9 +422,9 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let mut reported = outcome.conclude(nights, (interrupt, trials.last_deadline()), quiet)?;
     // In an archive, a night that has reached its time limit is finished.
     let can_continue = nights.target().is_none() || args.store.is_some() || is_interrupted;
-    let exit = args.outcome.print(&mut reported, nights, args.details, &|campaign, line| {
-        args.next(campaign, can_continue, &line)
-    });
+    let exit = args
+        .outcome
+        .print(&mut reported, nights, &|campaign, line| args.next(campaign, can_continue, &line));
     reported.publish(nights, &[]);
     exit
 }

@@ -10,12 +10,12 @@ use quorate_checker::{
     Assessment, Budget, Certificate, CertifiedReading, Datum, FailedCas, LoadedHistory, NilRead,
     Object, Property, Verdict,
 };
-use quorate_output::report::wrap;
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::judge::{KeyCounts, Mark, of_certificate};
 use serde_json::json;
 
 use super::Exit;
-use super::output::{CiArgs, OutputArgs};
+use super::output::{CiArgs, OutputArgs, completed};
 use super::reading::FileArgs;
 use super::source::{self, load};
 
@@ -88,8 +88,7 @@ fn options(reading: &CertifiedReading, file: &FileArgs) -> String {
         version_order.as_ref().map(|field| format!("--version-order {field}")),
         key_order.map(|order| format!("--key-order {order}")),
     ];
-    let options = options.into_iter().flatten().chain(file.fields()).collect::<Vec<_>>().join(" ");
-    if options.is_empty() { options } else { wrap(&format!("read with {options}"), 2, 4) }
+    options.into_iter().flatten().chain(file.fields()).collect::<Vec<_>>().join(" ")
 }
 
 /// Earlier releases counted positions by lines, even where times go back. Such a certificate stands if the times lead
@@ -140,12 +139,9 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
             "unknown": counts.unknown,
         })
     };
-    let text = || {
-        wrap(&headline.to_string(), 0, 2)
-            + &options(&certificate.reading, &args.file)
-            + &loaded.run.text()
-    };
-    args.output.print(json, text)?;
-    args.ci.write_result(("verify", "certificate"), &headline, text);
-    Ok(Exit::of_headline(&headline))
+    let mut facts = Facts::default();
+    facts.entry(Rank::Weakens, "read with", &options(&certificate.reading, &args.file));
+    facts.append(loaded.run.facts());
+    let answer = completed(Answer::new(headline.clone(), facts), &|_| None);
+    Ok(args.ci.show(args.output, ("verify", "certificate"), &answer, &json)?)
 }

@@ -7,3 +7,4 @@
 pub mod export;
 pub mod report;
 pub mod serve;
+pub mod view;

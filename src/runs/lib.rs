@@ -9,6 +9,7 @@
 )]
 #![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
+pub mod answer;
 pub mod campaigns;
 pub mod compat;
 mod error;
@@ -22,6 +23,7 @@ pub mod run;
 mod siblings;
 pub mod source;
 pub mod store;
+pub mod story;
 pub mod support;
 pub mod timing;
 pub mod trace;

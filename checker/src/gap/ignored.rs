@@ -180,9 +180,10 @@ impl Ignored {
     }
 
     /// The names of the fields, for a message. Errors are left out, since they are read.
-    pub(super) fn names(&self) -> Vec<String> {
+    pub(super) fn names(&self, used: Option<&str>) -> Vec<String> {
         let all = self.fields.iter().map(|field| &field.name).chain(&self.harmless);
-        let all = all.filter(|name| !names::is_own(name) && !is_for_errors(name));
+        let all = all
+            .filter(|name| !names::is_own(name) && !is_for_errors(name) && Some(&name[..]) != used);
         all.map(|name| format!("`{}`", brief(name))).collect()
     }
 

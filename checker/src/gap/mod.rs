@@ -385,6 +385,8 @@ pub(crate) struct Inspector {
     /// The numbers of operations that succeeded, and of those that completed.
     ok: u64,
     completed: u64,
+    /// The numbers of all operations that succeeded, failed, and ended without an outcome.
+    pub(crate) outcomes: [u64; 3],
 }
 
 /// Who has written a history, to judge by its first event.
@@ -447,6 +449,13 @@ impl Inspector {
         if let Entry::Whole(event) = entry {
             self.is_coarse |= event.extra(COARSE_CLOCK).is_some();
         }
+        if entry.process() != Process::Nemesis {
+            for (count, kind) in
+                self.outcomes.iter_mut().zip([EventKind::Ok, EventKind::Fail, EventKind::Info])
+            {
+                *count += u64::from(entry.kind() == kind);
+            }
+        }
         if self.ok < OK_FEW && entry.process() != Process::Nemesis {
             self.ok += u64::from(entry.kind() == EventKind::Ok);
             self.completed += u64::from(entry.kind() != EventKind::Invoke);
@@ -454,12 +463,13 @@ impl Inspector {
     }
 
     /// Notes on what a verdict on a script's log assumes. No rule finds every field and value that has a meaning of its
-    /// own, so the user is told which were passed over. `has_values` says whether keys hold what was last written.
-    pub(crate) fn assumptions(&self, has_values: bool) -> Vec<String> {
+    /// own, so the user is told which were passed over. `has_values` says whether keys hold what was last written,
+    /// and `used` is a field that an option has given a meaning.
+    pub(crate) fn assumptions(&self, has_values: bool, used: Option<&str>) -> Vec<String> {
         if self.author.unwrap_or_default() == Author::Harness {
             return Vec::new();
         }
-        let ignored = self.ignored.names();
+        let ignored = self.ignored.names(used);
         let ignored = (!ignored.is_empty()).then(|| {
             format!(
                 "the verdict ignores {}: if such a field tells an outcome, use --no-answer, --not-found or --rejected \

@@ -54,6 +54,9 @@ pub struct LoadedHistory {
     gaps: Vec<Gap>,
     /// Gaps that do not matter for a pass, but make a violation uncertain.
     pub(crate) doubts: Vec<Gap>,
+    /// The numbers of operations in its file that succeeded, failed, and ended without an outcome.
+    #[doc(hidden)]
+    pub outcomes: [u64; 3],
     keys: Box<dyn Keys>,
 }
 

@@ -201,9 +201,11 @@ impl LoadedHistory {
             notes.push(note.to_owned());
         }
         recorded.notes.append(&mut notes);
-        recorded
-            .notes
-            .extend(inspector.assumptions(matches!(object, Object::Register | Object::Kv)));
+        let has_values = matches!(object, Object::Register | Object::Kv);
+        let assumptions =
+            inspector.assumptions(has_values, recorded.reading.version_order.as_deref());
+        recorded.notes.extend(assumptions);
+        recorded.outcomes = inspector.outcomes;
         recorded.has_invocations = !only_completions;
         recorded.has_sessions = !overlaps;
         let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";
@@ -343,6 +345,7 @@ impl LoadedHistory {
             caveat: gap.as_ref().map(Caveat::from),
             gaps: gap.into_iter().collect(),
             doubts: Vec::new(),
+            outcomes: [0; 3],
             keys,
         }
     }

@@ -195,6 +195,12 @@ impl StreamRouter {
         self.open.position
     }
 
+    /// The numbers of operations that succeeded, failed, and ended without an outcome.
+    #[doc(hidden)]
+    pub fn outcomes(&self) -> [u64; 3] {
+        self.inspector.outcomes
+    }
+
     /// Number of operations invoked so far.
     pub fn op_count(&self) -> u64 {
         self.op_count

@@ -236,14 +236,11 @@ pub(super) struct ReportArgs {
     /// Also write a picture: heat maps over R and W, or the latencies of a database.
     #[arg(long, value_name = "FILE", value_parser = Kind::Picture.option())]
     svg: Option<OutputFile>,
-    /// Also print the confidence intervals, the predictions, the kinds of errors and the t-visibility.
-    #[arg(long)]
-    details: bool,
 }
 
 impl ReportArgs {
     pub(super) fn is_any(&self) -> bool {
-        self.csv.is_some() || self.html.is_some() || self.svg.is_some() || self.details
+        self.csv.is_some() || self.html.is_some() || self.svg.is_some()
     }
 }
 

@@ -6,9 +6,12 @@ use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use crate::cli::output::completed;
 use anyhow::{Context, Result, bail};
 use quorate_harness::support::escape;
-use quorate_output::report::{ComparisonReport, HDR_HEADER, command_entry, entry, hdr_lines};
+use quorate_harness::support::text::NOTICE;
+use quorate_output::report::{ComparisonReport, HDR_HEADER, hdr_lines};
+use quorate_runs::answer::Rank;
 use quorate_runs::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
 use quorate_runs::campaigns::compare::{Benchmark, Gate, Results, Step};
 use quorate_runs::record::save_gaps_beside;
@@ -20,7 +23,7 @@ use crate::cli::failure::without_passwords;
 use crate::cli::files::{Kind, OutputFile, after_verdict, is_same_file};
 use crate::cli::fit::planned_room;
 use crate::cli::interrupt::Interrupt;
-use crate::cli::next::{Next, ended, for_requirements};
+use crate::cli::next::{Next, for_requirements};
 use crate::cli::progress::Progress;
 use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, print};
@@ -151,11 +154,13 @@ pub(super) fn report(args: &CompareArgs, compared: Compared<'_>) -> Result<Exit>
         json["violating_history"] = history.as_ref().map(|path| path.display().to_string()).into();
         json
     };
+    let next = |line| next(compared, &line).filter(|_| plan.shard.count == 1);
+    let mut answer = completed(report.answer(shown), &next);
     let files: [(&Option<OutputFile>, &dyn Fn() -> String); 3] = [
         (&args.reports.csv, &|| {
             report.csv(if args.reports.raw { escape::raw_csv_cell } else { escape::csv_cell })
         }),
-        (&args.reports.html, &|| report.page(None)),
+        (&args.reports.html, &|| report.page(Some(report.head(&answer)))),
         (&args.reports.svg, &|| report.picture()),
     ];
     for (file, contents) in files {
@@ -165,37 +170,22 @@ pub(super) fn report(args: &CompareArgs, compared: Compared<'_>) -> Result<Exit>
     }
     let saved = args.save.as_ref().map(|path| saved_as(path, args.baseline.as_deref(), compared));
     let saved = saved.filter(|file| file.write_view(|| format!("{:#}\n", json())));
-    let text = |is_detailed: bool| {
-        let mut text = if is_detailed { report.table() } else { report.brief(shown) };
-        if let Some(path) = saved.as_ref().filter(|_| saved == args.save) {
-            text.push('\n');
-            entry(
-                &mut text,
-                "saved",
-                &format!(
-                    "{}; {}",
-                    path.display(),
-                    compared.as_baseline(args.tolerance.unwrap_or(TOLERANCE))
-                ),
-            );
-        }
-        if let Some(path) = &history {
-            text.push('\n');
-            command_entry(
-                &mut text,
-                "evidence",
-                &format!("quorate check {}", escape::shell_path(path)),
-            );
-        }
-        text
-    };
-    args.output.print(json, || {
-        ended(text(args.reports.details), &compared.headline(), |line| {
-            next(compared, &line).filter(|_| plan.shard.count == 1)
-        })
-    })?;
-    args.ci.write_result(("compare", "comparison"), &compared.headline(), || text(true));
-    Ok(Exit::of_headline(&compared.headline()))
+    if let Some(path) = saved.as_ref().filter(|_| saved == args.save) {
+        let text = format!(
+            "{}; {}",
+            path.display(),
+            compared.as_baseline(args.tolerance.unwrap_or(TOLERANCE))
+        );
+        answer.facts.entry(Rank::Decides, "saved", &text);
+    }
+    if let Some(path) = &history {
+        answer.facts.code(
+            Rank::Decides,
+            "evidence",
+            &format!("quorate check {}", escape::shell_path(path)),
+        );
+    }
+    Ok(args.ci.show(args.output, ("compare", "comparison"), &answer, &json)?)
 }
 
 fn next(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
@@ -243,7 +233,7 @@ fn saved_as(path: &OutputFile, baseline: Option<&Path>, compared: Compared<'_>) 
     let mut beside = path.as_os_str().to_owned();
     beside.push(suffix);
     let beside = OutputFile::unnamed_or_next(Path::new(&beside), Kind::Baseline);
-    tracing::warn!("{} stays as it is; {what} are in {}", path.display(), beside.display());
+    tracing::warn!(target: NOTICE, "{} stays as it is; {what} are in {}", path.display(), beside.display());
     beside
 }
 

@@ -17,9 +17,11 @@ use quorate_knowledge::databases::settings::DatabaseConfig;
 use quorate_knowledge::explain::{Options, Question};
 use quorate_knowledge::workloads::{File, Overrides, RunSpec};
 use quorate_output::report::{
-    Screen, drawing, entry, explained, explained_by_data_centre, explained_json, explained_screen,
-    guarantee_json, guarantee_text, quorum_headline, survival,
+    drawing, explained_by_data_centre, explained_json, figures_of_quorums, guarantee_json,
+    guarantee_text, quorum_facts, quorum_headline, survival,
 };
+use quorate_output::view::facts_text;
+use quorate_runs::answer::{Answer, Facts, Lead, Rank};
 use serde_json::{Value, json};
 
 use self::quorums::{FigureArgs, SearchArgs, StrategyArgs, SystemArgs, named, zones};
@@ -28,8 +30,8 @@ use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::locate::LocationArgs;
-use super::next::on_screen;
-use super::output::OutputArgs;
+use super::output::{OutputArgs, completed};
+use super::question;
 use crate::cli::files::{Kind, OutputFile};
 
 const EXAMPLES: &str = "Examples:
@@ -57,7 +59,7 @@ const EXAMPLES: &str = "Examples:
   quorate explain cassandra --rf 3 --change rf=5
       whether a change is safe, and the steps that make it so
   quorate explain -n 5 -r 3 -w 3 --consistency linearizable --failures 2
-      a gate for plain quorums; --set versions=timestamps changes the store
+      a gate for plain quorums; --style last-write-wins changes the store
   quorate explain new-old-inversion
       what the cluster of a workload guarantees, and figures of its quorums
   quorate explain --n 5 --r 2 --w 4
@@ -176,7 +178,7 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
             && !has_verdict
             && !args.database.set_fields(&mut File::default())?.is_any()
         {
-            return show_protocol(args, workload);
+            return show_protocol(args, workload, &subject);
         }
         if subject.options.is_none() {
             return args.questions.answer_without_rule(workload, args.output);
@@ -184,6 +186,8 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
     }
     let deployment = subject.deployment()?;
     let circumstances = Circumstances {
+        is_style_open: args.is_style_open(&subject),
+        has_json_of_model: false,
         options: &subject.options.unwrap_or_default(),
         question: &subject.question,
         folder: args.database.folder()?,
@@ -198,67 +202,90 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
     questions.answer(&deployment, &circumstances)
 }
 
-/// The figures of a quorum system. Plain N, R and W also get the guarantee that every other command gives them.
+/// The figures of a quorum system. Plain N, R and W get the answer that any database gets, and these figures on request.
 fn show_quorums(args: &ExplainArgs) -> Result<Exit> {
     let given = args.search.search.is_empty().then(|| args.system.resolve()).transpose()?;
     // A quorum system may have more nodes than any cluster.
-    let plain = given
-        .as_ref()
-        .and_then(|_| args.subject(true).ok()?.workload)
-        .filter(|workload| workload.database.is_some());
-    let (text, json) = analyse(args, given, None, |explanation| {
-        let mut json = explained_json(explanation);
-        let mut text = quorum_headline(explanation);
-        if let Some(workload) = &plain {
-            let promise = workload.promise();
-            let store = workload.store_in_words().unwrap_or_default();
-            entry(
-                &mut text,
-                "guaranteed",
-                &format!("{}, because {}.", promise.condition.name(), promise.because),
-            );
-            entry(
-                &mut text,
-                "",
-                &format!(
-                    "This is for {store}. There, each operation needs both quorums. The table is about each quorum alone."
-                ),
-            );
-            if !promise.remedy.is_empty() {
-                entry(&mut text, "remedy", &promise.remedy);
-            }
-            text.push('\n');
-            json["promise"] = json!(promise);
-        }
-        let mut screen = Screen::from(text);
-        screen.append(explained_screen(explanation));
-        let needs_strategy =
-            plain.is_none() || args.about_quorums().is_some() || args.strategy.is_given();
-        (on_screen(&screen, args.questions.details || needs_strategy, None), json)
+    let plain = given.as_ref().and_then(|_| args.subject(true).ok()).filter(|subject| {
+        subject.workload.as_ref().is_some_and(|workload| workload.database.is_some())
+            && subject.deployment().is_ok()
+    });
+    let mut headline = String::new();
+    let (facts, mut json) = analyse(args, given, None, &mut |explanation| {
+        headline = quorum_headline(explanation);
+        let facts = if plain.is_some() {
+            figures_of_quorums(explanation)
+        } else {
+            quorum_facts(explanation)
+        };
+        (facts, explained_json(explanation))
     })?;
-    args.output.print(|| json, || text)?;
-    Ok(Exit::AsExpected)
+    if let Some(subject) = &plain {
+        json["promise"] = json!(subject.workload.as_ref().map(RunSpec::promise));
+        return show_plain(args, subject, facts, &json);
+    }
+    let answer =
+        completed(Answer { lead: Lead::Statement(headline), facts, next: None }, &|_| None);
+    Ok(args.output.print_answer(&answer, args.questions.details, &|| json.clone())?)
+}
+
+/// The answer for plain N, R and W without a requirement. Its JSON is that of their figures.
+fn show_plain(
+    args: &ExplainArgs,
+    subject: &question::Subject,
+    figures: Facts,
+    json: &Value,
+) -> Result<Exit> {
+    let is_asked =
+        args.about_quorums().is_some() || args.strategy.is_given() || args.system.f.is_some();
+    let mut facts = Facts::default();
+    facts.append_at_most(Rank::Decides.only_if(is_asked), figures);
+    let circumstances = Circumstances {
+        is_style_open: args.is_style_open(subject),
+        has_json_of_model: true,
+        options: &subject.options.clone().unwrap_or_default(),
+        question: &subject.question,
+        folder: None,
+        fail: &args.figures.fail,
+        reads: args.strategy.reads()?.mean(),
+        svg: None,
+        output: args.output,
+        model: &|_| Ok((facts.clone(), json.clone())),
+    };
+    args.questions.answer(&subject.deployment()?, &circumstances)
 }
 
 /// The guarantee of a protocol, and the figures of its quorums.
-fn show_protocol(args: &ExplainArgs, workload: &RunSpec) -> Result<Exit> {
-    let (figures, json) = of_workload(args, workload)?;
-    let figures = figures.unwrap_or_else(|| survival(workload));
+fn show_protocol(
+    args: &ExplainArgs,
+    workload: &RunSpec,
+    subject: &question::Subject,
+) -> Result<Exit> {
+    let is_plain =
+        args.protocol.is_none() && workload.plain_store().is_some() && subject.deployment().is_ok();
+    let (figures, json) = of_workload(args, workload, !is_plain)?;
+    if is_plain {
+        return show_plain(args, subject, figures.unwrap_or_default(), &json);
+    }
+    let figures = figures.as_ref().map_or_else(|| survival(workload), facts_text);
     args.output
         .print(|| json, || guarantee_text(workload, &workload.promise(), &[]) + "\n" + &figures)?;
     Ok(Exit::AsExpected)
 }
 
-/// The figures of the quorums that model a database: as text if they were asked for, and as JSON.
+/// The figures of the quorums that model a database: as facts if they were asked for, and as JSON.
 fn of_model(
     args: &ExplainArgs,
     deployment: &Deployment,
     workload: Option<&RunSpec>,
     config: &DatabaseConfig,
-) -> Result<(String, Value)> {
+) -> Result<(Facts, Value)> {
     let workload = match workload {
         Some(workload) if workload.runbook().is_some() => {
-            return Ok((String::new(), guarantee_json(workload, &workload.promise(), &[], None)));
+            return Ok((
+                Facts::default(),
+                guarantee_json(workload, &workload.promise(), &[], None),
+            ));
         }
         Some(workload) => workload.clone(),
         None => {
@@ -298,22 +325,24 @@ fn of_model(
         };
         plain.figures.fail = fail.into_iter().filter(is_known).collect();
     }
-    let (figures, mut json) = of_workload(&plain, &workload)?;
+    let (figures, mut json) = of_workload(&plain, &workload, false)?;
     let choice = config.choice().map_err(|problem| anyhow!(problem))?;
     if let Some((r, w)) = choice
         .smallest_quorums()
-        .filter(|_| workload.database.is_some() && choice.store_in_words().is_none())
+        .filter(|_| workload.database.is_some() && choice.plain_store().is_none())
     {
         (json["r"], json["w"]) = (r.into(), w.into());
     }
-    let figures = figures
-        .filter(|_| is_asked)
-        .map(|figures| format!("\nThe quorums that simulate one key:\n\n{figures}"));
-    Ok((figures.unwrap_or_default(), json))
+    Ok((figures.filter(|_| is_asked).unwrap_or_default(), json))
 }
 
-/// The figures of a workload's quorums as text, if it has any, and its guarantee with them as JSON.
-fn of_workload(args: &ExplainArgs, workload: &RunSpec) -> Result<(Option<String>, Value)> {
+/// The figures of a workload's quorums, if it has any, and its guarantee with them as JSON. Unless they stand `alone`, they
+/// follow an answer that says what survives.
+fn of_workload(
+    args: &ExplainArgs,
+    workload: &RunSpec,
+    alone: bool,
+) -> Result<(Option<Facts>, Value)> {
     let (config, promise) = (&workload.config, workload.promise());
     let Some(system) = quorums_of(config)? else {
         if let Some(option) = args.about_quorums() {
@@ -325,21 +354,25 @@ fn of_workload(args: &ExplainArgs, workload: &RunSpec) -> Result<(Option<String>
         }
         return Ok((None, guarantee_json(workload, &promise, &[], None)));
     };
-    let (text, json) = analyse(args, Some(system), Some(config), |explanation| {
-        let text =
-            explained_by_data_centre(config, explanation).unwrap_or_else(|| explained(explanation));
-        (text, guarantee_json(workload, &promise, &[], Some(explanation)))
+    let (facts, json) = analyse(args, Some(system), Some(config), &mut |explanation| {
+        let mut facts = Facts::default();
+        match explained_by_data_centre(config, explanation) {
+            Some(text) => facts.listing(Rank::Decides, &text),
+            None if alone => facts = quorum_facts(explanation),
+            None => facts = figures_of_quorums(explanation),
+        }
+        (facts, guarantee_json(workload, &promise, &[], Some(explanation)))
     })?;
-    Ok((Some(text), json))
+    Ok((Some(facts), json))
 }
 
-/// Analyses the given quorum system, or else the best one found, and shows it as text and JSON.
+/// Analyses the given quorum system, or else the best one found, and shows it as facts and JSON.
 fn analyse(
     args: &ExplainArgs,
     given: Option<ReadWriteSystem>,
     config: Option<&Configuration>,
-    show: impl FnOnce(&Explanation<'_>) -> (String, Value),
-) -> Result<(String, Value)> {
+    show: &mut dyn FnMut(&Explanation<'_>) -> (Facts, Value),
+) -> Result<(Facts, Value)> {
     let names = match &given {
         Some(system) => system.names.clone(),
         None => named(&args.search.search, "--search")?,
@@ -361,6 +394,7 @@ fn analyse(
     if let Some(path) = &args.svg {
         path.write_view(|| drawing(&explanation));
     }
-    let (text, json) = show(&explanation);
-    Ok((found + &text, json))
+    let (mut facts, json) = show(&explanation);
+    facts.entry(Rank::Decides, "search", found.trim_end());
+    Ok((facts, json))
 }

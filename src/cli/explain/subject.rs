@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use quorate_harness::quorum::ReadWriteSystem;
+use quorate_knowledge::databases::settings::PLAIN_QUORUMS;
 use quorate_knowledge::workloads::File;
 use quorate_nodes::live::{Members, discover};
 
@@ -51,6 +52,17 @@ impl ExplainArgs {
             && self.nemesis.is_none()
             && self.protocol.is_none()
             && !self.system.has_spare_nodes()
+    }
+
+    /// Whether the cluster is plain N, R and W, and nothing says which store they are for.
+    pub(super) fn is_style_open(&self, subject: &Subject) -> bool {
+        let is_level =
+            |(name, _): &(String, String)| ["r", "w", "read", "write"].contains(&name.as_str());
+        self.protocol.is_none()
+            && subject.options.as_ref().is_some_and(|options| {
+                options.system.as_deref() == Some(PLAIN_QUORUMS)
+                    && options.settings.iter().all(is_level)
+            })
     }
 
     pub(super) fn refuse_contradictions(&self) -> Result<()> {

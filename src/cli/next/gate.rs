@@ -1,6 +1,6 @@
 //! The next command after a gate of `explain` has not passed.
 
-use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::databases::settings::{DatabaseSettings, System};
 use quorate_knowledge::explain::{Asked, Group, Proposal, Requirements, Search};
 use quorate_knowledge::guarantee::RequiredModel;
 
@@ -120,10 +120,24 @@ pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) 
 /// Without a gate: the command with the strongest remedy that still survives a failure, or else with the nearest one.
 pub(in crate::cli) fn for_remedy(group: &Group) -> Option<Next> {
     let (all, own) = (&group.remedies.changes, group.answer.guarantee.config.choice().ok()?);
-    let remedy = all.iter().rfind(|remedy| !remedy.is_fragile).or(all.first())?;
+    let Some(remedy) = all.iter().rfind(|remedy| !remedy.is_fragile).or(all.first()) else {
+        return for_majorities(group, &own);
+    };
     let changed = own.nearest_first().into_iter().find(|it| it.arguments() == remedy.arguments)?;
     let line = Retyped::own()?.with_settings(own.system, &changed.changes_from(&own));
-    Next::checked(format!("This shows the cluster with {}", remedy.change), &line)
+    Next::checked(remedy.to_string(), &line)
+}
+
+/// For plain quorums that stop at the first failure, although majorities would not.
+fn for_majorities(group: &Group, own: &DatabaseSettings<'_>) -> Option<Next> {
+    let (reads, writes) = group.answer.tolerance.survived();
+    let n = own
+        .plain_store()
+        .map(|store| store.n)
+        .filter(|n| *n > 2 && reads.min(writes) == 0 && group.answer.tolerance.down.is_empty())?;
+    let line =
+        Retyped::own()?.without(&["read", "write"]).with("r", n / 2 + 1).with("w", n / 2 + 1);
+    Next::checked("With majorities, reads and writes survive a failed node", &line)
 }
 
 /// Without a gate, a weakness in the user's files does not fail the command. This makes it one.

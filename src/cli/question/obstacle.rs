@@ -3,14 +3,15 @@
 use anyhow::{Error, Result};
 use quorate_knowledge::explain::{Options, Requirements};
 use quorate_knowledge::workloads::RunSpec;
-use quorate_output::report::{Required, entry, wrap};
+use quorate_output::report::{Required, cluster};
+use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
 use quorate_runs::judge::gate::Obstacle;
 use serde_json::json;
 
 use super::deployment_of;
 use crate::cli::Exit;
-use crate::cli::next::{Next, ended};
-use crate::cli::output::{CiArgs, OutputArgs};
+use crate::cli::next::Next;
+use crate::cli::output::{CiArgs, OutputArgs, completed};
 use crate::cli::vocabulary::Retyped;
 
 pub(in crate::cli) struct Test<'a> {
@@ -56,34 +57,26 @@ impl Test<'_> {
     ) -> Result<Option<Exit>> {
         let Some(Obstacle { headline, unmet, marks }) = self.obstacle()? else { return Ok(None) };
         let name = &self.workload.name;
-        let mut text = wrap(&headline.to_string(), 0, 2) + "\n" + &wrap(name, 0, 2);
+        let mut facts = Facts::default();
+        facts.paragraph(Rank::Decides, &cluster(self.workload, false, None));
         if let Some(requirements) = self.required {
-            text += &Required::of(requirements).text(&|kind| marks.get(kind));
+            let reasons: Vec<_> =
+                unmet.iter().map(|unmet| (unmet.requirement, unmet.why.clone())).collect();
+            facts.append(Required::of(requirements).facts(&|kind| marks.get(kind), &reasons));
         }
-        for (place, missed) in unmet.iter().enumerate() {
-            entry(&mut text, if place == 0 { "missed" } else { "" }, &missed.why);
-        }
-        entry(&mut text, "not tested", "anything, since no test could change this answer");
-        output.print(
-            || json!({ "headline": headline, "workload": name, "unmet": unmet }),
-            || {
-                ended(text.clone(), &headline, |line| {
-                    let line = setting.unwrap_or(&line).without(&[
-                        "seed",
-                        "time-limit",
-                        "latencies",
-                        "junit",
-                        "markdown",
-                        "html",
-                    ]);
-                    Next::checked(
-                        "This explains it, and looks for a remedy",
-                        &line.for_command("explain")?,
-                    )
-                })
-            },
-        )?;
-        ci.write_result((command, name), &headline, || text);
-        Ok(Some(Exit::of_headline(&headline)))
+        facts.entry(Rank::Weakens, NOT_TESTED, "Anything, since no test could change this answer.");
+        let answer = completed(Answer::new(headline.clone(), facts), &|line| {
+            let line = setting.unwrap_or(&line).without(&[
+                "seed",
+                "time-limit",
+                "latencies",
+                "junit",
+                "markdown",
+                "html",
+            ]);
+            Next::checked("This explains it, and looks for a remedy", &line.for_command("explain")?)
+        });
+        let json = || json!({ "headline": headline, "workload": name, "unmet": unmet });
+        Ok(Some(ci.show(output, (command, name), &answer, &json)?))
     }
 }

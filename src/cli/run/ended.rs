@@ -6,23 +6,30 @@ use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::escape::shell_path;
 use quorate_harness::support::time::show_duration;
+use quorate_harness::support::wording::sentence;
 use quorate_harness::world::{LiveError, WorldKind};
 use quorate_knowledge::explain::Requirements;
 use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{
-    Contexts, Document, Rank, RunText, Screen, TraceBuilder, VerdictFile, counted, entry,
-    last_faults, run_screen, wrap,
+    Contexts, RunReport, TraceBuilder, VerdictFile, counted, entry, first_story, junit,
+    last_faults, stored_answer, wrap,
 };
-use quorate_runs::judge::{Headline, checked_as};
+use quorate_output::view;
+use quorate_runs::answer::{Answer, Content, Facts, Rank};
+use quorate_runs::judge::{Headline, Mark, checked_as};
 use quorate_runs::life::Checked;
 use quorate_runs::run::{Cut, Run};
 use quorate_runs::store::{RunDir, RunInfo};
+use quorate_runs::story::Story;
 use quorate_runs::support::extra;
+use quorate_runs::trace::Trace;
+use std::path::Path;
 
 use super::{RunArgs, again};
-use crate::cli::next::{Next, Tested, ended, ended_on_screen, for_budget};
+use crate::cli::next::{self, Next, Tested, for_budget};
+use crate::cli::output::completed;
 use crate::cli::vocabulary::Retyped;
-use crate::cli::{Exit, failure_page, print, report};
+use crate::cli::{Exit, failure_page, log, print, report, terminal};
 
 pub(super) struct Ended<'a> {
     pub(super) args: &'a RunArgs,
@@ -36,30 +43,64 @@ pub(super) struct Ended<'a> {
 
 impl Ended<'_> {
     pub(super) fn print(&self, checked: &Checked, trace: TraceBuilder) -> Result<Exit> {
-        let Checked { verdict, judged, .. } = checked;
-        self.args.write_for_ci(self.workload, verdict);
-        let contexts = extra::attempt("drawing", || {
-            report::write_into(
-                self.dir,
-                verdict.clone(),
-                judged.certificate.clone(),
-                trace.finish(),
-            )
+        let Self { args, workload, dir, info, .. } = *self;
+        let (mut verdict, trace) = (checked.verdict.clone(), trace.finish());
+        verdict.caveats.warnings = log::warnings();
+        let (story, contexts) =
+            extra::attempt("explaining", || Ok(self.causes(checked, &trace))).unwrap_or_default();
+        let mut answer = self.answer(checked, &verdict, story.as_ref(), &contexts);
+        // Every later view of this run, such as its page, shows these facts.
+        verdict.facts = answer.facts.essential();
+        extra::attempt("writing", || verdict.save(dir));
+        let is_bad = answer.exit_code() != 0;
+        next::add_to(&mut answer, &|line| {
+            if is_bad { self.next(checked, line) } else { self.after_pass(&line) }
         });
-        let contexts = contexts.unwrap_or_default();
-        self.args.output.print(
-            || verdict,
-            || {
-                ended_on_screen(
-                    &self.screen(checked, &contexts),
-                    self.args.details,
-                    &verdict.headline,
-                    |line| self.next(checked, line),
-                )
-            },
-        )?;
-        self.args.write_page(self.dir);
-        Ok(Exit::of_headline(&verdict.headline))
+        let mut summary = answer.clone();
+        summary.facts.append(files(dir, info, workload));
+        summary.facts.append(stored_answer(&verdict).facts.such(&|fact| {
+            matches!(fact.content, Content::Table { .. }) && fact.rank == Rank::Background
+        }));
+        args.ci.write(&junit(&workload.name, &verdict), &view::markdown(&summary));
+        let certificate = checked.judged.certificate.clone();
+        extra::attempt("drawing", || {
+            report::write_into(dir, verdict.clone(), certificate, trace, &contexts)
+        });
+        answer.facts.append(files(dir, info, workload));
+        args.output
+            .print(|| &verdict, || view::terminal(&answer, terminal::extent(args.ci.details)))?;
+        args.write_page(dir);
+        Ok(Exit::of_answer(&answer))
+    }
+
+    /// What the simulator, or else the logs of real nodes, can tell of the counterexamples.
+    fn causes(
+        &self,
+        Checked { verdict, judged, .. }: &Checked,
+        trace: &Trace,
+    ) -> (Option<Story>, Contexts) {
+        let is_told = self.info.world == WorldKind::Sim && verdict.headline.mark == Mark::Violated;
+        let story =
+            is_told.then(|| first_story(self.workload, self.info.seed, judged, trace)).flatten();
+        (story, Contexts::read(self.dir.path(), Path::new(""), verdict, &judged.certificate, trace))
+    }
+
+    fn after_pass(&self, line: &Retyped) -> Option<Next> {
+        let is_random = !self.workload.has_fixed_steps() && !self.workload.expect.is_found();
+        let line = line.without(&[
+            "seed",
+            "ops",
+            "duration",
+            "time-limit",
+            "store",
+            "nemesis",
+            "junit",
+            "markdown",
+        ]);
+        let line = line
+            .for_command("torture")
+            .filter(|_| is_random && self.info.world == WorldKind::Sim)?;
+        Next::checked("One run has few faults. This makes a hundred runs", &line.with("runs", 100))
     }
 
     fn next(&self, checked: &Checked, line: Retyped) -> Option<Next> {
@@ -161,31 +202,20 @@ impl Ended<'_> {
         if args.keep.record_only || workload.own_server().is_none() {
             return Err(error).with_context(|| format!("the history recorded so far is in {path}"));
         }
-        let mut body = String::new();
-        body.extend(
-            stored
-                .breach
-                .iter()
-                .map(|failure| format!("\n{}\n{}\n\n", failure.title, failure.timeline)),
-        );
-        body += &last_faults(dir.path());
+        let mut answer = stored_answer(result);
+        answer.facts.entries(Rank::Decides, "last faults", &last_faults(dir.path()));
         if let Some(title) = result.first_violation()
             && workload.promise().condition == Condition::Linearizable
         {
-            entry(
-                &mut body,
-                "also",
-                &format!("the history until then is not linearizable: {title}"),
-            );
+            let text = format!("the history until then is not linearizable: {title}");
+            answer.facts.entry(Rank::Decides, "also", &text);
         }
-        let (text, again) = (Document::from(result).with_body(&body).text(), again(dir, info));
-        let files = files(dir, &again).whole();
-        args.output.print(
-            || result,
-            || ended(text + &files, &result.headline, |_| Some(Next::page(dir.path()))),
-        )?;
+        answer.facts.append(files(dir, info, workload));
+        let answer = completed(answer, &|_| Some(Next::page(dir.path())));
+        let exit =
+            args.output.print_answer(&answer, args.ci.details, &|| serde_json::json!(result))?;
         args.write_page(dir);
-        Ok(Exit::of_headline(&result.headline))
+        Ok(exit)
     }
 
     /// Prints the result of a run whose history is not in memory.
@@ -214,31 +244,32 @@ impl Ended<'_> {
         Ok(headline.map_or(Exit::AsExpected, |headline| Exit::of_headline(&headline)))
     }
 
-    /// The result for the terminal, with the command that repeats the run.
-    fn screen(&self, checked: &Checked, contexts: &Contexts) -> Screen {
-        let Self { args, workload, dir, info, .. } = *self;
-        let (timing, caveats) = (&checked.timing, &checked.verdict.caveats);
-        let measured = (checked.duration, checked.traffic, timing);
-        // A workload file says itself which store it has.
-        let store = workload
-            .store_in_words()
-            .filter(|_| args.workload.is_none())
-            .map(|store| format!(" ({store})"));
-        let levels = workload.database.as_ref().map(|database| database.choice().levels_in_words());
-        let levels = &levels.or(store).unwrap_or_default();
-        let shown = RunText {
-            caveats,
-            levels,
-            required: self.required.zip(checked.marks.as_ref()),
-            grounds: Some(&checked.grounds),
+    fn answer(
+        &self,
+        checked: &Checked,
+        verdict: &VerdictFile,
+        story: Option<&Story>,
+        contexts: &Contexts,
+    ) -> Answer {
+        let Self { args, workload, info, .. } = *self;
+        let timing = &checked.timing;
+        let report = RunReport {
+            workload,
+            seed: info.seed,
             world: Some(info.world),
-            is_detailed: args.details,
+            duration: checked.duration,
+            traffic: checked.traffic,
+            timing,
+            result: &checked.judged,
+            caveats: &verdict.caveats,
+            grounds: Some(&checked.grounds),
+            required: self.required.zip(checked.marks.as_ref()),
+            story,
+            contexts,
         };
-        let mut screen = run_screen(workload, info.seed, measured, &checked.judged, shown);
-        *screen.optional(Rank::Helpful) += &contexts.text();
-        if let Some(cut) = checked.cut {
-            *screen.part() += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
-        } else if checked.was_stopped {
+        let mut answer = report.answer();
+        let mut warnings = Vec::from_iter(checked.cut.map(what_helps));
+        if checked.was_stopped && checked.cut.is_none() {
             let by = if self.was_interrupted {
                 "interrupted"
             } else if checked.judged.violations.is_empty() {
@@ -246,50 +277,40 @@ impl Ended<'_> {
             } else {
                 "stopped at the first violation"
             };
-            *screen.part() +=
-                &format!("\nThe run was {by}; the result covers everything up to then.\n");
+            warnings.push(format!("The run was {by}; the result covers everything up to then."));
         }
-        if info.world != WorldKind::Sim && !timing.text().is_empty() {
-            let out = screen.optional(Rank::Background);
-            out.push('\n');
-            entry(out, "took", &format!("{}.", timing.text()));
-            if timing.quantiles().any(|(_, times)| times.p99 > 2 * workload.sim.timeout) {
-                entry(
-                    out,
-                    "",
-                    "These times include the wait for a free client, when the cluster fell behind the rate.",
-                );
-            }
-        }
-        let mut again = again(dir, info);
-        if workload.target.is_existing() {
-            again = again.replace(" --world processes", "");
-        }
-        screen.optional(Rank::Background).push('\n');
         if args.ops.is_none()
             && !checked.was_stopped
             && args.time_limit.is_some_and(|limit| checked.duration < limit / 2)
         {
-            entry(
-                screen.part(),
-                "note",
-                "The operations of the workload were done long before --time-limit; --duration runs for a given time.",
-            );
+            let text = "The operations of the workload were done long before --time-limit; --duration runs for a given time.";
+            warnings.push(text.to_owned());
         }
-        screen.append(files(dir, &again));
-        screen
+        answer.facts.warn(&warnings);
+        if info.world != WorldKind::Sim {
+            answer.facts.entry(Rank::Background, "took", &sentence(&timing.text()));
+            if timing.quantiles().any(|(_, times)| times.p99 > 2 * workload.sim.timeout) {
+                let text = "These times include the wait for a free client, when the cluster fell behind the rate.";
+                answer.facts.entry(Rank::Background, "took", text);
+            }
+        }
+        answer
     }
 }
 
 /// Where a run is, and the command that repeats it.
-fn files(dir: &RunDir, again: &str) -> Screen {
-    let mut screen = Screen::from(format!("run          {}\n", dir.path().display()));
-    let page = dir.file("report.html");
+fn files(dir: &RunDir, info: &RunInfo, workload: &RunSpec) -> Facts {
+    let (mut facts, page) = (Facts::default(), dir.file("report.html"));
+    facts.code(Rank::Decides.only_if(!page.exists()), "run", &dir.path().to_string_lossy());
     if page.exists() {
-        *screen.optional(Rank::Important) += &format!("report       {}\n", page.display());
+        facts.code(Rank::Decides, "report", &page.to_string_lossy());
     }
-    *screen.optional(Rank::Helpful) += &format!("reproduce    {again}\n");
-    screen
+    let mut again = again(dir, info);
+    if workload.target.is_existing() {
+        again = again.replace(" --world processes", "");
+    }
+    facts.code(Rank::Decides, "reproduce", &again);
+    facts
 }
 
 fn what_helps(cut: Cut) -> String {

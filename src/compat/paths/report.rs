@@ -10,7 +10,7 @@ use quorate_harness::support::time::Nanos;
 use quorate_harness::world::Traffic;
 use quorate_knowledge::compat::api::workload::{Workload, to_specs};
 use quorate_output::report::{
-    self as inner, Background, ComparisonReport, PageAnswer, RecommendationReport,
+    self as inner, Background, ComparisonReport, PageHead, RecommendationReport,
 };
 use quorate_runs::campaigns::calibrate::{self, DetectionRate, Power};
 use quorate_runs::campaigns::compare::Comparison;
@@ -181,7 +181,7 @@ pub fn comparison_page(
     comparison: &Comparison,
     result: Option<&str>,
 ) -> String {
-    let answer = result.map(|text| PageAnswer::of_text(text, None));
+    let answer = result.map(|text| PageHead::of_text(text, None));
     Compared::with(&question.to_inner(), comparison, |compared| {
         ComparisonReport(compared).page(answer)
     })

@@ -150,7 +150,9 @@ pub(super) fn promise(config: &Configuration, hazards: Hazards) -> Promise {
     }
     let pairs: &[Pair] =
         if queries_reads { &[Pair::ReadWrite] } else { &[Pair::ReadWrite, Pair::WriteWrite] };
-    Promise::by_quorums(config, pairs, "").explained(
+    let mut promise = Promise::by_quorums(config, pairs, "");
+    promise.because += ", and reads write back";
+    promise.explained(
         "Every read finds every completed write, every write chooses a higher version than all \
          completed ones, and a read writes its value back before it returns.",
         SOURCE,

@@ -166,6 +166,12 @@ impl Configuration {
         self.protocol == Protocol::Lww && self.system.is_none() && self.contact == Contact::All
     }
 
+    /// Whether a write takes its timestamp from the clock of the node that coordinates it.
+    #[doc(hidden)]
+    pub fn has_timestamps_of_coordinators(&self) -> bool {
+        self.protocol == Protocol::Lww && self.own.lww.timestamps() == Timestamps::Server
+    }
+
     /// Whether any R replicas serve a read and any W a write, which takes its version from a read.
     #[doc(hidden)]
     pub fn has_counted_versions(&self) -> bool {

@@ -42,11 +42,26 @@ pub(crate) fn folded(name: &str) -> String {
     name.trim().nfkc().flat_map(char::to_lowercase).collect()
 }
 
-/// Warns once, however many runs of a command make the same assumption.
-pub fn warn_once(warning: &str) {
+/// The target of log events about progress and housekeeping. Any other warning is about the question or the evidence, and
+/// the command line makes it a fact of its answer.
+pub const NOTICE: &str = "quorate::notice";
+
+fn is_new(text: &str) -> bool {
     static GIVEN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    if GIVEN.lock().unwrap_or_else(PoisonError::into_inner).insert(warning.to_owned()) {
+    GIVEN.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned())
+}
+
+/// Warns of the question or the evidence once, however many runs of a command make the same assumption.
+pub fn warn_once(warning: &str) {
+    if is_new(warning) {
         tracing::warn!("{warning}");
+    }
+}
+
+/// Says once what a command is doing or waiting for. That has no bearing on its verdict.
+pub fn notify_once(notice: &str) {
+    if is_new(notice) {
+        tracing::warn!(target: NOTICE, "{notice}");
     }
 }
 

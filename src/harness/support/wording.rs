@@ -56,6 +56,24 @@ pub fn capitalised(text: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
+/// Formats a list as `a, b and c`.
+pub fn all_of(names: &[String]) -> String {
+    match names.split_last() {
+        Some((last, before @ [_, ..])) => format!("{} and {last}", before.join(", ")),
+        _ => names.concat(),
+    }
+}
+
+/// A clause as a sentence. A name at its start, such as `n1`, `etcd` or `--read`, keeps its spelling.
+pub fn sentence(clause: &str) -> String {
+    const NAMES: [&str; 6] = ["etcd", "acks", "nodetool", "fsync", "tmpfs", "appendfsync"];
+    let first = clause.split(' ').next().unwrap_or_default();
+    let word = first.trim_end_matches(',');
+    let is_word = word.bytes().all(|byte| byte.is_ascii_lowercase()) && !NAMES.contains(&word);
+    let start = if is_word { capitalised(clause) } else { clause.to_owned() };
+    if clause.is_empty() || clause.ends_with(['.', '?']) { start } else { start + "." }
+}
+
 /// A measured or computed share, from 0 to 1, such as `12.50 %`.
 pub fn percent(share: f64, decimals: usize) -> String {
     format!("{:.decimals$} %", 100.0 * share)

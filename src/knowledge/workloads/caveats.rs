@@ -28,18 +28,15 @@ pub struct Caveats {
     pub failures: Vec<String>,
     pub not_tested: Vec<String>,
     pub assumes: Vec<String>,
+    /// About the question or the evidence, such as a part of the workload that was left out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl Caveats {
-    pub const NONE: &Self = &Self {
-        found: Vec::new(),
-        failures: Vec::new(),
-        not_tested: Vec::new(),
-        assumes: Vec::new(),
-    };
-
+    /// The lists that differ between the runs of a workload.
     pub fn lists_mut(&mut self) -> [&mut Vec<String>; 4] {
-        let Self { found, failures, not_tested, assumes } = self;
+        let Self { found, failures, not_tested, assumes, .. } = self;
         [found, failures, not_tested, assumes]
     }
 }

@@ -1,8 +1,10 @@
 //! The simulated cluster that models a database with its settings, and what that cluster guarantees.
 
+use crate::databases::settings::PlainStore;
 use quorate_harness::nemesis::{FaultKind, Targets};
 use quorate_harness::promise::{Condition, Hazards, Promise, Survived};
 use quorate_harness::protocol::Configuration;
+use quorate_harness::protocol::{Protocol, Setting};
 use quorate_harness::runbook::Runbook;
 
 use super::{File, Remedies, RunSpec};
@@ -36,6 +38,15 @@ pub struct SimulatedDatabase {
 }
 
 impl SimulatedDatabase {
+    /// The settings of plain quorums besides R and W, which come first; none for any other database.
+    pub fn plain_properties(&self) -> &[Value] {
+        if self.system.name == crate::databases::settings::PLAIN_QUORUMS {
+            &self.values[2..]
+        } else {
+            &[]
+        }
+    }
+
     pub fn choice(&self) -> DatabaseSettings<'_> {
         DatabaseSettings {
             system: self.system,
@@ -146,13 +157,36 @@ impl RunSpec {
         config
     }
 
-    /// Which store its N, R and W stand for; `None` for a product, or a protocol without plain quorums.
-    pub fn store_in_words(&self) -> Option<String> {
-        match &self.database {
-            Some(database) => database.choice().store_in_words(),
-            None if self.is_real() || self.like.is_some() || self.config.read_repair => None,
-            None => QuorumStore::of_protocol(&self.config).map(QuorumStore::in_words),
+    /// The store that its N, R and W stand for; `None` for a product, or a protocol that the user has named or tuned.
+    pub fn plain_store(&self) -> Option<PlainStore> {
+        const OF_ANY_STORE: [Setting; 5] = [
+            Setting::R,
+            Setting::W,
+            Setting::WRITE_BACK,
+            Setting::ANTI_ENTROPY,
+            Setting::DURABILITY,
+        ];
+        if let Some(database) = &self.database {
+            return database.choice().plain_store();
         }
+        let (config, names) = (&self.config, &self.node_names);
+        let usual = Configuration::new(Protocol::Abd, config.n, config.r, config.w);
+        let is_usual = |setting: Setting| {
+            OF_ANY_STORE.contains(&setting)
+                || setting.show(config, names) == setting.show(&usual, names)
+        };
+        let is_plain = !self.is_real() && self.like.is_none() && config.levels.is_none();
+        let properties = QuorumStore::of_protocol(config).filter(|_| {
+            is_plain && config.protocol == Protocol::Abd && Protocol::Abd.settings().all(is_usual)
+        })?;
+        Some(PlainStore::new(config.n, properties))
+    }
+
+    /// Whether its name comes from the user or from a built-in workload, and not from its cluster.
+    pub fn has_own_name(&self) -> bool {
+        let of_system = self.real().map(|real| real.system.facts().name);
+        let is_default = self.name == super::name::DEFAULT || of_system == Some(&self.name);
+        self.runbook().is_some() || !(is_default || self.is_named_after_cluster())
     }
 
     /// Whether it simulates a database that keeps acknowledged writes in the memory of its process.

@@ -9,6 +9,9 @@ use crate::databases::live::RealCluster;
 
 pub use quorate_harness::support::escape::file_name as slug;
 
+/// The name of the default workload.
+pub(super) const DEFAULT: &str = "majority-abd";
+
 /// The name from the file, or the file name; if there is neither, the name of the system, program or cluster.
 pub(super) fn name(
     file: &File,
@@ -22,10 +25,7 @@ pub(super) fn name(
         _ if !given.is_empty() => given,
         (Some(choice), _) => choice.system.facts().name.to_owned(),
         (None, Some(program)) => program.interface.name().to_owned(),
-        // The default workload.
-        (None, None) if *config == Configuration::new(Protocol::Abd, 3, 2, 2) => {
-            "majority-abd".to_owned()
-        }
+        (None, None) if *config == Configuration::new(Protocol::Abd, 3, 2, 2) => DEFAULT.to_owned(),
         (None, None) => of_cluster(config),
     }
 }

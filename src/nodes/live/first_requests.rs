@@ -10,7 +10,7 @@ use quorate_harness::client::{
     Action, Client as _, KnownError, Operation, Request, Response, corrupt_text,
 };
 use quorate_harness::protocol::{Key, Object, Value};
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::{notify_once, warn_once};
 use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::{AnyClient, Cluster};
 use quorate_knowledge::databases::own::functions;
@@ -68,7 +68,7 @@ impl Waiting {
 
     pub(super) fn tell(&mut self, what: &str, why: &str) {
         if self.begun.elapsed() > SILENCE_MAX && !std::mem::replace(&mut self.has_told, true) {
-            warn_once(&format!("still waiting for {what}: {why}"));
+            notify_once(&format!("still waiting for {what}: {why}"));
         }
     }
 }

@@ -11,6 +11,7 @@ use quorate_harness::program::Program;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::simulator::NetworkSettings;
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::text::NOTICE;
 use quorate_harness::world::{LiveError, Traffic, each};
 use quorate_knowledge::workloads::{Cut, LiveSettings};
 use quorate_platform::process::{Process, STOP};
@@ -253,7 +254,7 @@ impl Drop for HttpNodes {
         let running = self.programs.ids().filter(|id| self.programs.process(*id).is_some());
         for id in running.collect::<Vec<_>>() {
             if let Err(error) = self.order(id, stop.as_deref()) {
-                tracing::warn!(%error, "not shut down cleanly");
+                tracing::warn!(target: NOTICE, %error, "not shut down cleanly");
             }
         }
     }

@@ -1,9 +1,11 @@
-//! The result of a campaign as text, JSON, JUnit XML and Markdown.
+//! The result of a campaign as facts and as JSON.
 
 use quorate_harness::promise::Condition;
 use quorate_harness::support::escape;
 use quorate_harness::support::time::show_duration;
+use quorate_harness::support::wording::{all_of, plural, some_of};
 use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
 use quorate_runs::campaigns::torture::live::{EpisodeCoverage, NearMisses, Scope};
 use quorate_runs::campaigns::torture::{
     CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped,
@@ -12,9 +14,9 @@ use quorate_runs::judge::{Headline, Mark};
 use quorate_runs::verdict::Tested;
 use serde_json::{Value as Json, json};
 
-use super::ci::suite;
-use super::text::{command_entry, counted, entry, subject, wrap};
-use super::{Document, Rank, Screen};
+use super::run::cluster;
+use super::text::{counted, subject};
+use crate::view::{Extent, TestCase, facts_text, markdown, suite, terminal};
 
 /// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
 pub fn campaign_text(
@@ -23,88 +25,106 @@ pub fn campaign_text(
     headline: &Headline,
     missing: Option<&str>,
 ) -> String {
-    wrap(&headline.to_string(), 0, 2)
-        + "\n"
-        + &campaign_screen(workloads, tally, headline, missing).whole()
+    let mut facts = campaign_facts(workloads, tally, headline, missing, None);
+    facts.append(groups_facts(workloads, tally, Rank::Decides));
+    terminal(&Answer::new(headline.clone(), facts), Extent::All)
 }
 
-/// The same without its headline.
-pub fn campaign_screen(
+/// The result of a campaign as Markdown.
+pub fn campaign_markdown(workloads: &[RunSpec], tally: &Tally, headline: &Headline) -> String {
+    let mut facts = campaign_facts(workloads, tally, headline, None, None);
+    let mut rows = vec![
+        ["workload", "finding", "runs", "first seed", "reproduce"].map(str::to_owned).to_vec(),
+    ];
+    for group in &tally.groups {
+        let sign = if group.is_failure { "✗ " } else { "" };
+        rows.push(vec![
+            workloads[group.workload_index].name.clone(),
+            format!("{sign}{}", tally.names_of(group).join(" or ")),
+            group.count.to_string(),
+            group.seed.to_string(),
+            group.file.as_deref().map(run_command).unwrap_or_default(),
+        ]);
+    }
+    if rows.len() > 1 {
+        facts.table(Rank::Decides, rows);
+    }
+    markdown(&Answer::new(headline.clone(), facts))
+}
+
+/// What the runs of a campaign were. `version` is that of the first workload's software.
+pub fn campaign_facts(
     workloads: &[RunSpec],
     tally: &Tally,
     headline: &Headline,
     missing: Option<&str>,
-) -> Screen {
-    let mut screen = Screen::default();
+    version: Option<&str>,
+) -> Facts {
+    let mut facts = Facts::default();
+    let is_simulated = !workloads.iter().any(RunSpec::is_real);
     // A shard may have no runs of some.
     let has_runs = |(index, _): &(usize, &RunSpec)| tally.trials == 0 || tally.runs_of(*index) > 0;
-    let names: Vec<&str> =
-        workloads.iter().enumerate().filter(has_runs).map(|(_, it)| it.name.as_str()).collect();
-    let place = if workloads.iter().any(RunSpec::is_real) { "" } else { ", simulated" };
-    entry(
-        screen.part(),
-        "runs",
-        &format!("{} of {}{place}", grouped(tally.trials), names.join(", ")),
-    );
-    entry(screen.optional(Rank::Helpful), "operations", &grouped(tally.ops));
-    if tally.injected() > 0 {
-        entry(
-            screen.optional(Rank::Helpful),
-            "injected",
-            &counted(tally.injected(), "confirmed fault"),
-        );
-    }
+    let tested: Vec<&RunSpec> =
+        workloads.iter().enumerate().filter(has_runs).map(|(_, one)| one).collect();
+    let names: Vec<&str> = tested.iter().map(|workload| workload.name.as_str()).collect();
+    let place = if is_simulated { "simulated " } else { "" };
+    let subject = match tested[..] {
+        [only] => cluster(only, is_simulated, version),
+        _ => format!("{} {place}workloads: {}", names.len(), some_of(&names)),
+    };
+    let runs = format!("{} {}", grouped(tally.trials), plural(tally.trials, "run", "runs"));
+    facts.paragraph(Rank::Decides, &format!("{subject}; {runs}"));
+    let is_violated = headline.mark == Mark::Violated;
+    let faults = match (tally.kinds_of_faults(), tally.injected()) {
+        (kinds, _) if kinds.is_empty() => String::new(),
+        (kinds, 0) => format!(", under these faults: {}", all_of(&kinds)),
+        (kinds, count) => {
+            format!(", under {}: {}", counted(count, "confirmed fault"), all_of(&kinds))
+        }
+    };
+    facts.entry(Rank::Decides, "tested", &format!("{} operations{faults}.", grouped(tally.ops)));
     if tally.branches > 0 {
-        entry(
-            screen.optional(Rank::Background),
-            "search",
-            &format!(
-                "{} further short runs, with faults aimed at steps of the protocol",
-                grouped(tally.branches)
-            ),
+        let text = format!(
+            "{} further short runs, with faults aimed at steps of the protocol",
+            grouped(tally.branches)
         );
+        facts.entry(Rank::Background, "search", &text);
     }
     // Without a violation, the headline says it.
-    if let Some(missing) = missing.filter(|_| headline.mark == Mark::Violated) {
-        entry(screen.part(), "incomplete", missing);
-    }
-    let mut reasons = Vec::new();
+    facts.entry(Rank::Weakens, "incomplete", missing.filter(|_| is_violated).unwrap_or_default());
+    let qualifies = Rank::Weakens.only_if(!is_violated);
     for Inconclusive { workload, why, count, seed, .. } in &tally.inconclusive {
-        reasons.push(format!(
-            "{} of {workload}, the first with seed {seed}: {why}",
-            counted(*count, "run")
-        ));
+        let of = if names.len() > 1 { format!(" of {workload}") } else { String::new() };
+        let text = format!(
+            "{}{of}, the first with seed {seed}: {why}.",
+            counted(*count, "inconclusive run")
+        );
+        facts.entry(qualifies, "not counted", &text);
     }
-    screen.caveats("inconclusive", &reasons, Rank::Helpful);
     if tally.overloaded() > 0 {
         let runs = counted(tally.overloaded(), "inconclusive run");
-        entry(
-            screen.optional(Rank::Important),
-            "overload",
-            &format!(
-                "The machine was overloaded during {runs}, which may be the cause. Repeat the campaign on an idle machine."
-            ),
+        let text = format!(
+            "The machine was overloaded during {runs}, which may be the cause. Repeat the campaign on an idle machine."
         );
+        facts.entry(qualifies, "overload", &text);
     }
-    entry(screen.optional(Rank::Background), "coverage", &coverage(tally));
-    let out = screen.optional(Rank::Detail);
-    for (place, miss) in tally.near_misses().enumerate() {
-        entry(out, if place == 0 { "near misses" } else { "" }, miss.about());
-    }
-    for (place, group) in tally.groups.iter().enumerate() {
-        let title = wrap(&title(workloads, tally, group), 0, 2);
-        let out = screen.part();
-        *out += &format!("\n{title}");
-        entry(out, "first", &format!("seed {} of the campaign", group.seed));
+    facts.entry(Rank::Background, "coverage", &coverage(tally));
+    tally.near_misses().for_each(|miss| facts.entry(Rank::Background, "near misses", miss.about()));
+    facts
+}
+
+/// The runs that have found something, in groups, and how to reproduce each. `of_failures` is the rank of those that failed.
+pub fn groups_facts(workloads: &[RunSpec], tally: &Tally, of_failures: Rank) -> Facts {
+    let mut facts = Facts::default();
+    for group in &tally.groups {
+        let rank = of_failures.only_if(group.is_failure);
+        facts.heading(rank, &title(workloads, tally, group));
+        facts.entry(rank, "first", &format!("seed {} of the campaign", group.seed));
         if let Some(file) = &group.file {
-            command_entry(out, "reproduce", &run_command(file));
-        }
-        if place > 0 {
-            *screen.shorter(if group.is_failure { Rank::Important } else { Rank::Helpful }) +=
-                &title;
+            facts.code(rank, "reproduce", &run_command(file));
         }
     }
-    screen
+    facts
 }
 
 /// The command for [`Group::file`]: a path that ends in `.toml`, and perhaps `--seed` with a number.
@@ -168,11 +188,10 @@ pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str
             .filter(|group| group.workload_index == workload_index && group.is_failure)
             .map(|group| reproduction(workloads, tally, group))
             .collect();
-        Document::new(&headline, &workload.caveats()).with_body(&failures.join("\n")).test_case(
-            ("torture", &workload.name),
-            0.0,
-            &headline.text,
-        )
+        let mut facts = Facts::default();
+        facts.listing(Rank::Decides, &failures.join("\n"));
+        facts.caveats(headline.mark, &workload.caveats());
+        TestCase::of(&Answer::new(headline, facts), ("torture", &workload.name), 0.0)
     });
     suite("torture", &cases.collect::<Vec<_>>())
 }
@@ -185,75 +204,55 @@ fn reproduction(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
     format!("{}\nreproduce: {again}\n", title(workloads, tally, group))
 }
 
-/// The system of a campaign and what its runs have tested, as entries of its text.
-pub fn scope_screen(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> Screen {
-    let mut screen = Screen::default();
-    if let Some(choice) = workload.real().filter(|_| workload.own_server().is_none()) {
-        super::tested::write(
-            &Tested::of(choice).with_version(version.unwrap_or_default()),
-            screen.part(),
-        );
+/// The system of a campaign, and what its runs have tested.
+pub fn scope_facts(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> Facts {
+    let mut facts = Facts::default();
+    if let Some(real) = workload.real().filter(|_| workload.own_server().is_none()) {
+        facts = super::tested::facts(&Tested::of(real).with_version(version.unwrap_or_default()));
     }
     let in_runs = |name: &str, runs: &u64| format!("{name} in {}", counted(*runs, "run"));
-    let guarantees: Vec<String> =
-        scope.by_guarantee.iter().rev().map(|(it, runs)| in_runs(it.name(), runs)).collect();
+    let guarantees: Vec<String> = scope
+        .by_guarantee
+        .iter()
+        .rev()
+        .map(|(condition, runs)| in_runs(condition.name(), runs))
+        .collect();
     if guarantees.is_empty() {
-        return screen;
+        return facts;
     }
     let expects_more = workload.expect == Expectation::Linearizable
-        && scope.by_guarantee.keys().any(|it| *it != Condition::Linearizable);
+        && scope.by_guarantee.keys().any(|condition| *condition != Condition::Linearizable);
     let expected = if expects_more { "linearizability, and the guarantee of " } else { "" };
-    entry(screen.part(), "checked", &format!("{expected}{}", guarantees.join(", ")));
-    entry(screen.optional(Rank::Important), "audited", &counted(scope.audited, "run"));
+    facts.entry(Rank::Decides, "checked", &format!("{expected}{}", guarantees.join(", ")));
+    facts.entry(Rank::Background, "audited", &counted(scope.audited, "run"));
     if let [first, others @ ..] = &scope.cut_off[..] {
         let runs = format!("{} that did not end in time", counted(others.len() as u64 + 1, "run"));
         let example = if others.is_empty() { ":" } else { ", such as" };
-        entry(screen.part(), "not counted", &format!("{runs}{example} {}", first.display()));
-        entry(screen.shorter(Rank::Helpful), "not counted", &runs);
-        screen.shorter(Rank::Important);
+        facts.entry(Rank::Weakens, "not counted", &format!("{runs}{example} {}", first.display()));
     }
-    let used: Vec<String> = scope
-        .offered
-        .iter()
-        .filter(|(_, runs)| **runs > 0)
-        .map(|(name, runs)| in_runs(name, runs))
-        .collect();
-    let unused: Vec<&str> = scope
-        .offered
-        .iter()
-        .filter(|(_, runs)| **runs == 0)
-        .map(|(name, _)| name.as_str())
-        .collect();
-    for (label, text) in [("with", used.join(", ")), ("not tested", unused.join(", "))]
-        .iter()
-        .filter(|(_, text)| !text.is_empty())
-    {
-        entry(screen.part(), label, text);
+    let (used, unused): (Vec<_>, Vec<_>) = scope.offered.iter().partition(|(_, runs)| **runs > 0);
+    let used: Vec<String> = used.into_iter().map(|(name, runs)| in_runs(name, runs)).collect();
+    facts.entry(Rank::Decides, "with", &used.join(", "));
+    let unused: Vec<&str> = unused.into_iter().map(|(name, _)| name.as_str()).collect();
+    facts.entry(Rank::Weakens, NOT_TESTED, &unused.join(", "));
+    if scope.lacks_probe {
+        let text = "The sizes of the quorums. A longer campaign begins with them, as does `quorate probe`.";
+        facts.entry(Rank::Weakens, NOT_TESTED, text);
     }
     if let (templates @ 1.., sequences) = scope.logged {
-        entry(
-            screen.optional(Rank::Detail),
-            "logged",
-            &format!(
-                "{} so far, in {} with each other, with roles and with faults",
-                counted(templates, "template"),
-                counted(sequences, "sequence")
-            ),
+        let (templates, sequences) =
+            (counted(templates, "template"), counted(sequences, "sequence"));
+        let text = format!(
+            "{templates} so far, in {sequences} with each other, with roles and with faults"
         );
+        facts.entry(Rank::Background, "logged", &text);
     }
-    if scope.lacks_probe {
-        entry(
-            screen.part(),
-            "not tested",
-            "the sizes of the quorums; a longer campaign begins with them, as does `quorate probe`",
-        );
-    }
-    screen
+    facts
 }
 
-/// The episodes that a campaign has confirmed as entries of its text; empty if it can have none.
-pub fn episodes_screen(all: &[EpisodeCoverage]) -> Screen {
-    let mut screen = Screen::default();
+/// The episodes that a campaign has confirmed; empty if it can have none.
+pub fn episodes_facts(all: &[EpisodeCoverage]) -> Facts {
+    let mut facts = Facts::default();
     for activities in all.chunk_by(|one, next| one.workload == next.workload) {
         let sum =
             |count: fn(&EpisodeCoverage) -> usize| activities.iter().map(count).sum::<usize>();
@@ -266,8 +265,11 @@ pub fn episodes_screen(all: &[EpisodeCoverage]) -> Screen {
         if let earlier @ 1.. = sum(|one| one.confirmed_earlier.len()) {
             text += &format!(", {earlier} more in earlier nights");
         }
-        text += &format!(", {} remaining (--json lists them)", sum(|one| one.remaining.len()));
-        entry(screen.part(), "episodes", &text);
+        let remaining = sum(|one| one.remaining.len());
+        text += &format!(
+            ", {remaining} remaining. An episode is a fault during a rare activity of a server."
+        );
+        facts.entry(Rank::Weakens, "episodes", &text);
         let (mut begun, mut untouched) = (Vec::new(), Vec::new());
         for EpisodeCoverage { activity, confirmed, confirmed_earlier, remaining, .. } in activities
         {
@@ -276,22 +278,24 @@ pub fn episodes_screen(all: &[EpisodeCoverage]) -> Screen {
                 count => begun.push(format!("{activity} {count}/{}", count + remaining.len())),
             }
         }
-        if !begun.is_empty() {
-            entry(screen.optional(Rank::Background), "", &begun.join(", "));
-        }
         if !untouched.is_empty() {
-            entry(
-                screen.optional(Rank::Helpful),
-                "",
-                &format!("none yet of: {}", untouched.join(", ")),
+            facts.entry(
+                Rank::Weakens,
+                "episodes",
+                &format!("There is none yet of: {}.", untouched.join(", ")),
             );
         }
+        facts.entry(Rank::Background, "episodes", &begun.join(", "));
     }
-    screen
+    facts
 }
 
 /// The nearest misses of a campaign as an entry of its text; empty if there were none.
 pub fn near_misses_text(misses: NearMisses) -> String {
+    facts_text(&near_misses_facts(misses))
+}
+
+pub fn near_misses_facts(misses: NearMisses) -> Facts {
     let NearMisses { stale_margin_ns, versions, split_brain_ns } = misses;
     let lines = [
         stale_margin_ns.map(|margin| match margin {
@@ -307,31 +311,7 @@ pub fn near_misses_text(misses: NearMisses) -> String {
             )
         }),
     ];
-    let mut out = String::new();
-    for (place, line) in lines.iter().flatten().enumerate() {
-        entry(&mut out, if place == 0 { "near misses" } else { "" }, line);
-    }
-    out
-}
-
-/// The result of a campaign as Markdown.
-pub fn campaign_markdown(workloads: &[RunSpec], tally: &Tally, headline: &Headline) -> String {
-    let mut out =
-        format!("### {}\n\n{}\n\n", escape::markdown(&headline.to_string()), coverage(tally));
-    if !tally.groups.is_empty() {
-        out += "| workload | finding | runs | first seed | reproduce |\n|---|---|---|---|---|\n";
-    }
-    for group in &tally.groups {
-        let again = group.file.as_ref().map(|file| escape::markdown_code_cell(&run_command(file)));
-        let sign = if group.is_failure { "✗ " } else { "" };
-        out += &format!(
-            "| {} | {sign}{} | {} | {} | {} |\n",
-            escape::markdown(&workloads[group.workload_index].name),
-            escape::markdown(&tally.names_of(group).join(" or ")),
-            group.count,
-            group.seed,
-            again.unwrap_or_default()
-        );
-    }
-    out
+    let mut facts = Facts::default();
+    lines.iter().flatten().for_each(|line| facts.entry(Rank::Background, "near misses", line));
+    facts
 }

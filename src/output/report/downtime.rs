@@ -1,20 +1,21 @@
 //! The table of what each fault has cost.
 
 use std::cmp::Reverse;
-use std::fmt::Write as _;
 
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::SECOND;
 use quorate_harness::support::wording::counted;
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::judge::{FaultCost, Outage};
 
 const ROWS_MAX: usize = 12;
 
 /// `lost_writes` is the number for the whole run. Without faults, there is only a table if something happened.
-pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
+pub(super) fn facts(costs: &[FaultCost], lost_writes: u64) -> Facts {
+    let mut facts = Facts::default();
     if costs.is_empty() {
-        return String::new();
+        return facts;
     }
     let mut shown: Vec<&FaultCost> = costs.iter().collect();
     shown.stable_sort_by_key(|cost| {
@@ -37,38 +38,50 @@ pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
             cost.name(),
         ]
     };
-    let rows: Vec<[String; 5]> = [head].into_iter().chain(shown.iter().map(row)).collect();
-    let widths: [usize; 4] =
-        std::array::from_fn(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0));
-    let mut out = "\n".to_owned();
-    for row in &rows {
-        for (cell, width) in row.iter().zip(widths) {
-            let _ = write!(out, "{cell:>width$}  ");
-        }
-        let _ = writeln!(out, "{}", row[4]);
-    }
+    let rows = [head].into_iter().chain(shown.iter().map(row));
+    facts.table(Rank::Decides, rows.map(Vec::from).collect());
+    let mut notes = Vec::new();
     if let more @ 1.. = costs.len() - shown.len() {
-        let _ = writeln!(
-            out,
+        notes.push(format!(
             "verdict.json has {} that cost no more.",
             counted(more as u64, "further fault")
-        );
+        ));
     }
     if let other @ 1.. =
         lost_writes.saturating_sub(costs.iter().filter_map(|cost| cost.lost_writes).sum())
     {
-        let _ = writeln!(
-            out,
+        notes.push(format!(
             "The table lacks {}, whose fault is unknown.",
             counted(other, "lost write")
-        );
+        ));
     }
     if costs.iter().any(|cost| cost.kind == FaultKind::CRASH.name) {
-        out += "Kills after the load only test durability, and are never in this table.\n";
+        notes.push(
+            "Kills after the load only test durability, and are never in this table.".to_owned(),
+        );
     }
     if lost_writes > 0 {
-        out += "A lost write is in the row of its acknowledgement; a later fault may have lost it.\n\
-                More may be lost: a write only counts if no later one has hidden its loss.\n";
+        notes.push(
+            "A lost write is in the row of its acknowledgement; a later fault may have lost it."
+                .to_owned(),
+        );
+        notes.push(
+            "More may be lost: a write only counts if no later one has hidden its loss.".to_owned(),
+        );
     }
-    out
+    if !notes.is_empty() {
+        facts.paragraph(Rank::Decides, &notes.join(" "));
+    }
+    facts
+}
+
+/// The longest time without a write, as a sentence; `None` if writes never stopped.
+pub(super) fn longest(costs: &[FaultCost]) -> Option<String> {
+    let outages = costs.iter().filter_map(|cost| Some((cost.writes?, cost)));
+    let (outage, cost) = outages.max_by_key(|(outage, _)| outage.length())?;
+    Some(format!(
+        "The longest time without a successful write was {} ({}).",
+        outage.text(),
+        cost.name()
+    ))
 }

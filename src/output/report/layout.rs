@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 /// The text width unless [`set_columns`] is called.
 const USUAL_COLUMNS: usize = 80;
-const MARGIN: usize = 13;
+pub(crate) const MARGIN: usize = 13;
 
 static COLUMNS: OnceLock<usize> = OnceLock::new();
 
@@ -23,7 +23,7 @@ pub fn set_words(words: Vec<(String, String)>) {
 }
 
 /// Only whole words are replaced, so that options and settings stay as they are.
-pub(super) fn in_users_words(text: &str) -> Cow<'_, str> {
+pub(crate) fn in_users_words(text: &str) -> Cow<'_, str> {
     let mut text = Cow::from(text);
     for (old, new) in WORDS.get().into_iter().flatten() {
         let is_whole = |at: &usize| {
@@ -39,25 +39,13 @@ pub(super) fn in_users_words(text: &str) -> Cow<'_, str> {
     text
 }
 
-pub(super) fn columns() -> usize {
+pub(crate) fn columns() -> usize {
     COLUMNS.get().copied().unwrap_or(USUAL_COLUMNS)
 }
 
 /// Appends a wrapped text, with its label in the left margin.
 pub fn entry(out: &mut String, name: &str, text: &str) {
     entry_at(out, MARGIN, name, text);
-}
-
-/// Like [`entry`], for a list. Each item begins a line, with a dash if there are several.
-pub(crate) fn items(out: &mut String, name: &str, items: &[String]) {
-    for (place, item) in items.iter().enumerate() {
-        let name = if place == 0 { name } else { "" };
-        if items.len() == 1 {
-            entry(out, name, item);
-        } else {
-            entry_at(out, MARGIN + 2, &format!("{name:MARGIN$}-"), item);
-        }
-    }
 }
 
 /// Like [`entry`], for a command: it stays on one line, so that it can be pasted.
@@ -97,18 +85,6 @@ fn split_before_options(command: &str) -> Vec<&str> {
 }
 
 /// Like [`entry`], with a margin of this many columns.
-/// The beginning of the first text and the number of the others, for one line of an [`entry`].
-pub(super) fn first_in_one_line(texts: &[String]) -> Option<String> {
-    let (first, others) = texts.split_first()?;
-    let rest =
-        if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-    let cut = " …";
-    let wrapped = wrap(first, MARGIN + cut.chars().count() + rest.len(), 0);
-    let mut lines = wrapped.lines().map(str::trim).filter(|line| !line.is_empty());
-    let beginning = lines.next().unwrap_or_default();
-    Some(format!("{beginning}{}{rest}", if lines.next().is_some() { cut } else { "" }))
-}
-
 pub fn entry_at(out: &mut String, margin: usize, name: &str, text: &str) {
     let first = margin.max(name.len() + 1);
     let text = wrap(text, first, margin);
@@ -140,20 +116,6 @@ pub fn wrap(text: &str, first: usize, rest: usize) -> String {
 #[cfg(test)]
 mod tests {
     use quorate_harness::support::escape::shell_word;
-
-    #[test]
-    fn the_first_of_several_texts_takes_one_line_and_shows_where_it_is_cut() {
-        for (words, count) in (1..30).flat_map(|words| (1..12).map(move |count| (words, count))) {
-            let text = vec!["replica"; words].join(" ");
-            let short = super::first_in_one_line(&vec![text.clone(); count]).unwrap();
-            let mut entry = String::new();
-            super::entry(&mut entry, "notes", &short);
-            assert_eq!(entry.lines().count(), 1, "{entry}");
-            assert!(short.starts_with("replica"), "{short}");
-            assert_ne!(short.starts_with(&text), short.contains('…'), "{short}");
-            assert_eq!(short.ends_with(&format!("and {} more", count - 1)), count > 1, "{short}");
-        }
-    }
 
     #[test]
     fn a_shell_reads_the_same_words_from_a_continued_command() {

@@ -4,20 +4,18 @@ mod calibration;
 mod campaign;
 
 mod chart;
-mod ci;
 mod compare;
 mod context;
 mod data_centres;
 mod deployment;
 mod diagram;
-mod document;
 mod downtime;
 pub mod earlier;
 mod faults;
 mod frame;
 mod html;
 mod keys;
-mod layout;
+pub(crate) mod layout;
 mod nights;
 mod plots;
 mod probe;
@@ -27,9 +25,9 @@ mod quorum_svg;
 mod recommend;
 mod repository;
 mod required;
+mod run;
 mod run_gaps;
 mod runs;
-mod screen;
 mod spacetime;
 mod staleness;
 mod tested;
@@ -37,27 +35,21 @@ mod text;
 
 pub use calibration::{calibrated, calibrated_json, detection_power};
 pub use campaign::{
-    campaign_json, campaign_junit, campaign_markdown, campaign_screen, campaign_text,
-    episodes_screen, near_misses_text, scope_screen,
+    campaign_facts, campaign_json, campaign_junit, campaign_markdown, campaign_text,
+    episodes_facts, groups_facts, near_misses_facts, near_misses_text, scope_facts,
 };
-pub use ci::{junit, markdown, one_line, skipped_junit};
-pub use compare::{Answer as PageAnswer, ComparisonReport, HDR_HEADER, hdr_lines};
+pub use compare::{ComparisonReport, HDR_HEADER, PageHead, hdr_lines};
 pub use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
-pub(crate) use deployment::assumed;
-pub use deployment::{Explained, steps_text};
+pub use deployment::{Explained, OtherStyle, steps_facts};
 pub use diagram::Drawn;
-pub use document::Document;
 pub(crate) use frame::Head;
 pub(crate) use html::policy_of;
 pub use html::{SpaceTimePicture, Subject, diagram_count, fingerprint, page, page_with, policy};
 pub use keys::{documents_json, keys_json};
-pub(crate) use layout::items;
 pub use layout::{command_entry, continued_command, entry, entry_at, set_columns, set_words, wrap};
 pub(crate) use nights::trend_policy;
-pub use nights::{
-    NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
-};
+pub use nights::{NightReport, known_entry, regressions_answer, regressions_junit, trend_page};
 pub use plots::{AxisUnit, Plot, Series, plots};
 pub use probe::ProbeReport;
 pub use promise::{guarantee_json, guarantee_text, survival};
@@ -67,22 +59,26 @@ pub use quorate_runs::trace::{Builder as TraceBuilder, FaultSpan, Faults, Operat
 pub use quorate_runs::verdict::{
     ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
 };
-pub use quorum::{explained, explained_json, explained_screen, quorum_headline};
+pub use quorum::{explained, explained_json, figures_of_quorums, quorum_facts, quorum_headline};
 pub use quorum_svg::drawing;
 pub use recommend::{Background, RecommendationReport, measured_requirements, unmet_in_simulation};
 pub use repository::Linted;
 pub use required::Required;
+pub(crate) use run::caveats_markup;
+pub use run::{RunReport, cluster, judged, junit, markdown, one_line, stored_answer};
 pub use run_gaps::gaps_of_run;
 pub use runs::{ListedRun, href, runs_junit, runs_page};
-pub use screen::{Rank, Screen};
-pub use spacetime::{Diagram, behind, script_picture};
+pub use spacetime::{Diagram, behind, first_story, script_picture};
 pub use staleness::staleness;
 pub use text::{
-    RunText, counted, explanation, hierarchy, isolation, judged, not_linearizable_either,
-    other_violations, run_screen, title,
+    counted, explanation, hierarchy, isolation, not_linearizable_either, other_violations, title,
 };
 
 use required::required;
 
 /// The style sheet that all pages share.
-pub const STYLE: &str = concat!(include_str!("style/theme.css"), include_str!("style/base.css"));
+pub const STYLE: &str = concat!(
+    include_str!("style/theme.css"),
+    include_str!("style/base.css"),
+    include_str!("../view/page.css")
+);

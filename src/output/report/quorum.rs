@@ -1,17 +1,16 @@
 //! The analysis of a quorum system as text and as JSON.
 
-use std::fmt::Write;
-
 use quorate_harness::quorum::{
     BestStrategy, Explanation, Intersection, Names, NoStrategy, NodeSet, QuorumDistribution,
-    QuorumProperties, ReadWriteSystem, Rule, TooMany, warnings,
+    QuorumProperties, Rule, TooMany, warnings,
 };
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::percent;
+use quorate_runs::answer::{Facts, Rank, WARNING};
 use serde_json::{Value, json};
 
-use super::text::{counted, entry, wrap};
-use super::{Rank, Screen};
+use super::text::counted;
+use crate::view::facts_text;
 
 /// At most this many quorums of a strategy are listed.
 const LISTED_MAX: usize = 12;
@@ -24,82 +23,91 @@ pub fn quorum_headline(explanation: &Explanation<'_>) -> String {
     let reads = match explanation.reads_meet_writes {
         Ok(found) if !found.always() => "A read can miss the last write",
         Ok(_) => "Every read asks a node that has the last write",
-        Err(TooMany) => return String::new(),
+        Err(TooMany) => "There are too many quorums to tell whether all of them overlap",
     };
-    let survived =
-        explanation.reads.resilience.and_then(|it| Ok(it.min(explanation.writes.resilience?)));
-    let survived =
-        survived.map(|count| format!("; survives any {}", counted(count.into(), "failed node")));
-    wrap(&format!("{reads}{}", survived.unwrap_or_default()), 0, 2) + "\n"
+    match explanation.resilience() {
+        Ok(0) => format!("{reads}; one failed node can stop operations"),
+        Ok(count) => format!("{reads}; survives any {}", counted(count.into(), "failed node")),
+        Err(TooMany) => reads.to_owned(),
+    }
 }
 
 /// The analysis as plain text.
 pub fn explained(explanation: &Explanation<'_>) -> String {
-    explained_screen(explanation).whole()
+    facts_text(&quorum_facts(explanation))
 }
 
-pub fn explained_screen(explanation: &Explanation<'_>) -> Screen {
-    let system = &explanation.subject.system;
-    let mut out = heading(system);
-    table(&mut out, explanation);
-    out.push('\n');
-    let names = &system.names;
+/// The analysis of a quorum system of which nothing else is known.
+pub fn quorum_facts(explanation: &Explanation<'_>) -> Facts {
+    let (mut facts, system) = (Facts::default(), &explanation.subject.system);
+    if system.as_thresholds().is_some() {
+        facts.paragraph(Rank::Decides, &system.to_string());
+    } else {
+        let nodes = format!("{}: {}", system.n(), system.names.show(system.names.nodes()));
+        facts.entry(Rank::Decides, "nodes", &nodes);
+        facts.entry(Rank::Decides, "reads", &system.reads.show(&system.names).to_string());
+        facts.entry(Rank::Decides, "writes", &system.writes.show(&system.names).to_string());
+    }
+    facts.append(figures(explanation, true));
+    warnings(explanation)
+        .iter()
+        .for_each(|warning| facts.entry(Rank::Weakens, WARNING, &warning.text));
+    facts
+}
+
+/// The figures of each quorum by itself, below an answer about the store that uses them.
+pub fn figures_of_quorums(explanation: &Explanation<'_>) -> Facts {
+    let mut facts = Facts::default();
+    facts.heading(Rank::Decides, "The figures of each quorum by itself");
+    facts.append(figures(explanation, false));
+    facts
+}
+
+/// What survives depends on the store, so it is only among the figures if the quorums stand `alone`.
+fn figures(explanation: &Explanation<'_>, alone: bool) -> Facts {
+    let (mut facts, names) = (Facts::default(), &explanation.subject.system.names);
+    facts.table(Rank::Decides, table(explanation, alone));
     let every = "every read quorum intersects every write quorum";
-    entry(&mut out, "intersection", &meeting(every, explanation.reads_meet_writes, names));
+    facts.entry(
+        Rank::Decides,
+        "intersection",
+        &meeting(every, explanation.reads_meet_writes, names),
+    );
     let two = "every two write quorums intersect";
-    entry(&mut out, "", &meeting(two, explanation.writes_meet_writes, names));
+    facts.entry(
+        Rank::Decides,
+        "intersection",
+        &meeting(two, explanation.writes_meet_writes, names),
+    );
     if let Ok(miss) = explanation.miss_probability
         && miss > 0.0
     {
-        entry(&mut out, "stale", &staleness(miss));
+        facts.entry(Rank::Decides, "stale", &staleness(miss));
     }
     if let Ok((signed, plain)) = explanation.byzantine_tolerance()
         && signed > 0
     {
         let text = format!("f = {signed} with signed data, f = {plain} without signatures");
-        entry(&mut out, "Byzantine", &text);
+        facts.entry(Rank::Decides, "Byzantine", &text);
     }
-    let mut screen = Screen::from(out);
-    let strategy = screen.optional(Rank::Detail);
-    strategy.push('\n');
-    best(strategy, explanation);
-    for (place, warning) in warnings(explanation).iter().enumerate() {
-        let heading = if place == 0 { "\nwarnings\n" } else { "" };
-        let item = |text: &str| format!("{heading}  - {}", &wrap(text, 4, 4)[4..]);
-        *screen.part() += &item(&warning.text);
-        let first = warning.text.split_inclusive(". ").next().unwrap_or_default();
-        *screen.shorter(Rank::Helpful) += &item(first);
-    }
-    screen
-}
-
-fn heading(system: &ReadWriteSystem) -> String {
-    if system.as_thresholds().is_some() {
-        return format!("{system}\n\n");
-    }
-    let mut out = String::new();
-    entry(
-        &mut out,
-        "nodes",
-        &format!("{}: {}", system.n(), system.names.show(system.names.nodes())),
-    );
-    entry(&mut out, "reads", &system.reads.show(&system.names).to_string());
-    entry(&mut out, "writes", &system.writes.show(&system.names).to_string());
-    out + "\n"
+    best(&mut facts, explanation);
+    facts
 }
 
 /// Read and write quorums side by side.
-fn table(out: &mut String, explanation: &Explanation<'_>) {
+fn table(explanation: &Explanation<'_>, alone: bool) -> Vec<Vec<String>> {
+    let mut rows = Vec::new();
     let figures = explanation.subject.wanted.figures;
     let sides = [&explanation.reads, &explanation.writes];
-    let mut row = |name: &str, [read, write]: [String; 2]| {
-        let _ = writeln!(out, "{name:27}{read:24}{write}");
-    };
+    let mut row =
+        |name: &str, [read, write]: [String; 2]| rows.push(vec![name.to_owned(), read, write]);
     row("", ["reads", "writes"].map(str::to_owned));
     let counts = sides.map(|side| side.quorums.as_ref().map(Vec::len).map_err(|many| *many));
     row("minimal quorums", counts.map(or_many));
     row("smallest quorum", sides.map(|side| or_many(side.smallest)));
-    row("failures survived", sides.map(|side| or_many(side.resilience)));
+    if alone {
+        row("failures survived", sides.map(|side| or_many(side.resilience)));
+    }
     if figures.failure.iter().any(|failure| *failure > 0.0) {
         row("availability", sides.map(|side| or_many(side.unavailable.map(availability))));
     }
@@ -111,6 +119,7 @@ fn table(out: &mut String, explanation: &Explanation<'_>) {
         };
         row("expected wait", sides.map(means));
     }
+    rows
 }
 
 pub(super) fn or_many(number: Result<impl ToString, TooMany>) -> String {
@@ -153,7 +162,7 @@ fn chance(probability: f64) -> String {
 }
 
 /// The optimal strategy with its load, capacity and network load.
-fn best(out: &mut String, explanation: &Explanation<'_>) {
+fn best(facts: &mut Facts, explanation: &Explanation<'_>) {
     let wanted = &explanation.subject.wanted;
     let names = &explanation.subject.system.names;
     let mean = significant(100.0 * wanted.reads.mean());
@@ -163,20 +172,26 @@ fn best(out: &mut String, explanation: &Explanation<'_>) {
     };
     let best = match &explanation.best {
         Ok(best) => best,
-        Err(error) => return entry(out, "strategy", &format!("{workload}: {error}")),
+        Err(error) => {
+            return facts.entry(Rank::Decides, "strategy", &format!("{workload}: {error}"));
+        }
     };
     let BestStrategy { strategy, load, capacity, network_load, latency } = best;
-    entry(out, "load", &format!("{} on the busiest node, at {workload}", significant(*load)));
+    facts.entry(
+        Rank::Decides,
+        "load",
+        &format!("{} on the busiest node, at {workload}", significant(*load)),
+    );
     let unit =
         if wanted.figures.have_unit_capacity() { ", where a single node handles 1" } else { "" };
-    entry(out, "capacity", &format!("{} operations{unit}", significant(*capacity)));
+    facts.entry(Rank::Decides, "capacity", &format!("{} operations{unit}", significant(*capacity)));
     let mut asks = format!("{network_load:.2} nodes per operation");
     if wanted.figures.latency.iter().any(|latency| *latency > 0) {
         asks += &format!("; average latency {}", show_duration(latency.round() as u64));
     }
-    entry(out, "contacts", &asks);
-    entry(out, "strategy", &format!("reads {}", choice(&strategy.reads, names)));
-    entry(out, "", &format!("writes {}", choice(&strategy.writes, names)));
+    facts.entry(Rank::Decides, "contacts", &asks);
+    facts.entry(Rank::Decides, "strategy", &format!("reads {}", choice(&strategy.reads, names)));
+    facts.entry(Rank::Decides, "strategy", &format!("writes {}", choice(&strategy.writes, names)));
 }
 
 /// A number with four significant digits.

@@ -4,19 +4,23 @@ use std::ops::Deref;
 
 use quorate_harness::support::escape::shell_word;
 use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::{counted, sentence};
 use quorate_harness::support::wording::{millis, percent_as_option, percent_in_table, percentile};
 use quorate_knowledge::databases::settings::{Assumption, is_assumption};
 use quorate_knowledge::explain::{self, Requirement, Unmet};
 use quorate_knowledge::guarantee::{Missed, RequiredModel};
 use quorate_knowledge::topology::Domain;
+use quorate_runs::answer::{Answer, Facts, Next, Rank};
 use quorate_runs::campaigns::recommend::{Candidate, Ranked, Recommendation, Requirements, named};
 use serde_json::{Value as Json, json};
 
+use super::deployment::assumptions;
+use super::required;
 use super::text::guarantee;
-use super::{assumed, entry, required, wrap};
+use crate::view::{Extent, terminal};
 
-/// The width of the column with settings.
-const NAME: usize = 31;
+/// So many settings are more than background.
+const SHOWN: usize = 3;
 
 /// What a recommendation is for, beyond its requirements.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +28,8 @@ pub struct Background {
     /// What the guarantee of the best settings takes for granted.
     pub assumptions: Vec<Assumption>,
     pub notes: Vec<String>,
+    /// The cluster, in words.
+    pub cluster: Option<String>,
     /// The operations that were simulated, in words.
     pub load: Option<String>,
     /// The workload whose clients, faults and runbook were assumed.
@@ -87,60 +93,73 @@ impl<'r> Deref for RecommendationReport<'r> {
 
 impl RecommendationReport<'_> {
     pub fn text(&self, background: &Background) -> String {
-        let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
-        entry(&mut out, "required", &self.required(background));
-        if let Some(load) = &background.load {
-            entry(&mut out, "load", load);
+        terminal(&self.answer(background), Extent::All)
+    }
+
+    pub fn answer(&self, background: &Background) -> Answer {
+        let (mut facts, headline) = (Facts::default(), self.headline());
+        let cluster = background.cluster.as_deref().unwrap_or(self.system);
+        let load = background.load.as_ref().map(|load| format!("; {load}")).unwrap_or_default();
+        facts.paragraph(Rank::Decides, &format!("simulated {cluster}{load}"));
+        let count = self.ranked.iter().take(SHOWN).filter(|one| one.missed.is_empty()).count();
+        let (shown, others) =
+            self.ranked.split_at(if count == 0 { self.ranked.len().min(SHOWN) } else { count });
+        facts.append(self.table(shown));
+        let mut text = "Rows are ranked by their median times. If those are the same within the noise, the safer row comes first.".to_owned();
+        if let count @ 1.. = (others.len() + self.others) as u64 {
+            text += &format!(
+                " Slower, or short of a requirement: {}.",
+                counted(count, "further setting")
+            );
         }
+        facts.paragraph(Rank::Decides, &text);
+        facts.entry(Rank::Decides, "required", &sentence(&self.required(background)));
         if let Some((best, _)) = self.best() {
-            entry(&mut out, "guaranteed", &guarantee(&best.promise));
-            out += &assumed(&background.assumptions);
-            entry(&mut out, "source", best.promise.source);
+            facts.entry(Rank::Decides, "guaranteed", &guarantee(&best.promise));
+            assumptions(&mut facts, Rank::Weakens, &background.assumptions);
             let is_new =
                 |remark: &&&str| background.assumptions.is_empty() || !is_assumption(remark);
-            for remark in best.remarks.iter().filter(is_new) {
-                entry(&mut out, "caveat", remark);
-            }
-            let settings: Vec<String> = best.arguments.iter().map(shell_word).collect();
-            let settings = settings.join(" ");
-            let faults = match &background.nemesis[..] {
-                [] => String::new(),
-                faults if faults.iter().any(|fault| fault == "partition" || fault == "none") => {
-                    format!(" --nemesis {}", faults.join(","))
-                }
-                faults => format!(" --nemesis partition,{}", faults.join(",")),
-            };
-            super::command_entry(
-                &mut out,
-                "try it",
-                &format!(
-                    "quorate run {}--like {} {settings}{faults} --expect promise",
-                    background
-                        .workload
-                        .as_ref()
-                        .map(|name| shell_word(name) + " ")
-                        .unwrap_or_default(),
-                    shell_word(self.system)
-                ),
-            );
-        } else if self.headline().as_expected || self.comparison.rounds > 0 {
+            best.remarks
+                .iter()
+                .filter(is_new)
+                .for_each(|remark| facts.entry(Rank::Weakens, "caveat", remark));
+            facts.entry(Rank::Background, "source", best.promise.source);
+        } else if headline.as_expected || self.comparison.rounds > 0 {
             for (missed, text) in self.relaxed() {
-                entry(&mut out, "closest", &format!("If you give up {missed}: {text}"));
+                facts.entry(Rank::Decides, "closest", &format!("If you give up {missed}: {text}"));
             }
         }
+        facts.entries(Rank::Weakens, "note", &background.notes);
         let situations: Vec<&str> =
             self.plan.conditions.iter().map(|condition| condition.about()).collect();
+        let rounds = counted(self.comparison.rounds.into(), "round");
         let evidence = format!(
-            "Each setting was simulated for {} under these conditions: {}",
-            super::counted(self.comparison.rounds.into(), "round"),
+            "Each setting was simulated for {rounds} under these conditions: {}",
             situations.join("; ")
         );
-        entry(&mut out, "evidence", &evidence);
-        for note in &background.notes {
-            entry(&mut out, "note", note);
-        }
-        out += &self.table();
-        out
+        facts.entry(Rank::Background, "evidence", &evidence);
+        facts.append_at_most(Rank::Background, self.table(others));
+        let next = self.best().map(|(best, _)| Next {
+            purpose: "This tests it under faults".to_owned(),
+            command: self.trial(best, background),
+        });
+        Answer { next, ..Answer::new(headline, facts) }
+    }
+
+    /// The command that runs a candidate.
+    fn trial(&self, candidate: &Candidate, background: &Background) -> String {
+        let settings: Vec<String> = candidate.arguments.iter().map(shell_word).collect();
+        let faults = match &background.nemesis[..] {
+            [] => String::new(),
+            faults if faults.iter().any(|fault| fault == "partition" || fault == "none") => {
+                format!(" --nemesis {}", faults.join(","))
+            }
+            faults => format!(" --nemesis partition,{}", faults.join(",")),
+        };
+        let workload =
+            background.workload.as_ref().map(|name| shell_word(name) + " ").unwrap_or_default();
+        let (system, settings) = (shell_word(self.system), settings.join(" "));
+        format!("quorate run {workload}--like {system} {settings}{faults} --expect promise")
     }
 
     /// The requirements in a sentence.
@@ -156,7 +175,7 @@ impl RecommendationReport<'_> {
         );
         let goal = format!("fastest for {} reads", percent_as_option(reads));
         let measured = measured_requirements(self.requirements).into_iter().map(|(_, words)| words);
-        [theory, measured.collect(), vec![goal]].concat().join(", ")
+        [theory, measured.collect(), vec![goal]].concat().join("; ")
     }
 
     /// The requirements to relax together, and the best settings that miss only these.
@@ -186,44 +205,43 @@ impl RecommendationReport<'_> {
         relaxed
     }
 
-    fn table(&self) -> String {
-        let at = percentile(self.requirements.quantile);
-        let mut out = format!(
-            "\n{:NAME$}{:>7}{:>7}{:>6}\n{:NAME$}{:>7}{:>7}{:>6}{:>3}  missed requirements\n",
-            "", "reads", "writes", "stale", "", at, at, "reads", "f"
-        );
-        for one in self.ranked {
+    fn table(&self, ranked: &[Ranked]) -> Facts {
+        let (mut facts, at) = (Facts::default(), percentile(self.requirements.quantile));
+        let header = [
+            String::new(),
+            format!("read {at}"),
+            format!("write {at}"),
+            "stale".to_owned(),
+            "survives".to_owned(),
+            "missed".to_owned(),
+        ];
+        let mut rows = vec![header.to_vec()];
+        for one in ranked {
             let candidate = &self.candidates[one.candidate];
-            let missed: Vec<&str> = one.missed.iter().map(|missed| missed.name()).collect();
-            let missed = match missed[..] {
-                [] => "meets all".to_owned(),
-                [_] | [_, _] => missed.join(", "),
-                _ => format!("{} requirements", missed.len()),
+            let is_timed = candidate.untimed().is_none();
+            let time = |time: Option<Nanos>| {
+                time.filter(|_| is_timed)
+                    .map_or("-".to_owned(), |time| format!("{} ms", millis(time as f64, 2)))
             };
-            let (name, is_timed) = (named(candidate), candidate.untimed().is_none());
-            if name.chars().count() >= NAME {
-                out += &format!("{name}\n{:NAME$}", "");
-            } else {
-                out += &format!("{name:NAME$}");
-            }
-            out += &format!(
-                "{:>7}{:>7}{:>6}{:>3}  {missed}\n",
-                millis_or_dash(one.reads.filter(|_| is_timed)),
-                millis_or_dash(one.writes.filter(|_| is_timed)),
+            let missed: Vec<&str> = one.missed.iter().map(|missed| missed.name()).collect();
+            rows.push(vec![
+                named(candidate).to_owned(),
+                time(one.reads),
+                time(one.writes),
                 one.staleness.filter(|_| is_timed).map_or("-".to_owned(), percent_as_option),
                 survived(candidate),
-            );
-            out.extend(candidate.untimed().map(|why| wrap(&format!("not modelled: {why}"), 2, 4)));
+                if missed.is_empty() { "nothing".to_owned() } else { missed.join(", ") },
+            ]);
         }
-        if self.others > 0 {
-            out += &format!(
-                "{} further settings miss more requirements, or are slower.\n",
-                self.others
-            );
+        if !ranked.is_empty() {
+            facts.table(Rank::Decides, rows);
         }
-        out + "\nTimes are in milliseconds; f is the number of node failures survived.\n\
-               Rows are ranked by the time of a typical operation. If that is the same within\n\
-               the noise, the safer row comes first.\n"
+        for candidate in ranked.iter().map(|one| &self.candidates[one.candidate]) {
+            if let Some(why) = candidate.untimed() {
+                facts.entry(Rank::Weakens, "not modelled", &format!("{}: {why}", named(candidate)));
+            }
+        }
+        facts
     }
 
     /// Times are in nanoseconds.

@@ -4,15 +4,16 @@ use std::fmt::Write as _;
 
 use quorate_harness::support::escape;
 use quorate_harness::support::sorted::SortedSet;
-use quorate_harness::support::wording::{abridged, capitalised, counted};
+use quorate_harness::support::wording::{abridged, counted};
 use quorate_knowledge::explain::{Examined, Finding, Level, Report, State};
 use quorate_knowledge::manifests::Skip;
+use quorate_runs::answer::{Answer, Content, Facts, Rank};
 use quorate_runs::judge::repository;
 use serde_json::{Value, json};
 
-use super::{Required, entry, wrap};
+use super::{Required, wrap};
 
-/// So many clusters and skipped files are listed, unless all details are asked for.
+/// A longer list is background, and only counted in the short answer.
 const LISTED_MAX: usize = 12;
 
 #[derive(Debug, Clone, Copy)]
@@ -76,26 +77,9 @@ impl Linted<'_> {
         self.report.findings.iter().filter(|it| it.state == State::Open)
     }
 
-    fn requirements(&self) -> Vec<String> {
-        let mut lines = self.required.lines(&|kind| repository::mark_of(self.report, kind));
-        let is_excused =
-            |finding: &Finding| finding.state != State::Open && finding.level != Level::Advice;
-        if self.report.findings.iter().any(is_excused) {
-            lines.push("These marks leave out findings that are accepted or not new.".to_owned());
-        }
-        lines
-    }
-
     /// Labels with their lines, for all but the open findings.
-    fn entries(&self) -> [(&'static str, Vec<String>); 6] {
+    fn entries(&self) -> [(&'static str, Vec<String>); 5] {
         let Report { clusters, findings, skipped, notes, .. } = self.report;
-        let cut = |mut lines: Vec<String>, most: usize| {
-            if !self.is_detailed && lines.len() > most + 1 {
-                let more = lines.split_off(most).len();
-                lines.push(format!("and {more} more; --details lists all"));
-            }
-            lines
-        };
         let accepted = |it: &Finding| match &it.state {
             State::Accepted(reason) => Some(format!("{} {}; {reason}", it.place(), clause(it))),
             _ => None,
@@ -106,74 +90,70 @@ impl Linted<'_> {
         let (others, named): (Vec<_>, Vec<_>) = skipped.iter().partition(|(_, why)| {
             *why == Skip::NoCluster && !self.is_detailed && skipped.len() > 3
         });
-        let mut skipped =
-            cut(named.iter().map(|(path, why)| format!("{path}: {why}")).collect(), LISTED_MAX);
+        let mut skipped: Vec<String> =
+            named.iter().map(|(path, why)| format!("{path}: {why}")).collect();
         if !others.is_empty() {
-            skipped.push(format!(
-                "{} with only the name of a database; --details lists all",
-                counted(others.len() as u64, "file")
-            ));
+            let files = counted(others.len() as u64, "file");
+            skipped.push(format!("{files} with only the name of a database; --details lists all"));
         }
         [
-            ("required", self.requirements()),
-            ("clusters", cut(clusters.iter().map(in_short).collect(), LISTED_MAX)),
-            ("accepted", cut(findings.iter().filter_map(accepted).collect(), LISTED_MAX)),
+            ("clusters", clusters.iter().map(in_short).collect()),
+            ("accepted", findings.iter().filter_map(accepted).collect()),
             (
                 "not new",
-                cut(old.map(|it| format!("{} {}", it.place(), clause(it))).collect(), LISTED_MAX),
+                old.map(|finding| format!("{} {}", finding.place(), clause(finding))).collect(),
             ),
             ("skipped", skipped),
-            ("notes", cut(notes.clone(), LISTED_MAX)),
+            ("notes", notes.clone()),
         ]
     }
 
-    pub fn text(&self) -> String {
-        let mut out =
-            wrap(&escape::line(&repository::headline(self.report).to_string()), 0, 2) + "\n";
+    /// In a terminal, editors recognise a finding by the place at the start of its line. Elsewhere, findings form a table.
+    pub fn answer(&self) -> Answer {
+        let (mut facts, mut drawing) = (Facts::default(), String::new());
+        let mut rows = vec![["where", "kind", "what", "fix"].map(str::to_owned).to_vec()];
         for finding in self.open() {
-            let _ = writeln!(
-                out,
-                "{}: {} [{}]",
-                escape::line(&finding.place()),
-                word(finding.level),
-                finding.rule
-            );
-            out += &wrap(&escape::line(&clause(finding)), 2, 2);
+            let (place, level, rule) = (finding.place(), word(finding.level), &finding.rule);
+            let _ = writeln!(drawing, "{}: {level} [{rule}]", escape::line(&place));
+            drawing += &wrap(&escape::line(&clause(finding)), 2, 2);
             if !finding.fix.is_empty() {
-                out += &wrap(&escape::line(&format!("fix: {}", finding.fix)), 2, 7);
+                drawing += &wrap(&escape::line(&format!("fix: {}", finding.fix)), 2, 7);
             }
-            out.push('\n');
-        }
-        for (label, lines) in self.entries() {
-            for (place, line) in lines.iter().enumerate() {
-                entry(&mut out, if place == 0 { label } else { "" }, &escape::line(line));
-            }
-        }
-        out
-    }
-
-    pub fn markdown(&self) -> String {
-        let mut out =
-            format!("# {}\n\n", escape::markdown(&repository::headline(self.report).to_string()));
-        if self.open().next().is_some() {
-            out += "| where | kind | what | fix |\n|---|---|---|---|\n";
-        }
-        for finding in self.open() {
-            let cells = [
-                finding.place(),
-                format!("{}: {}", word(finding.level), finding.rule),
+            drawing.push('\n');
+            rows.push(vec![
+                place,
+                format!("{level}: {rule}"),
                 clause(finding),
                 finding.fix.clone(),
-            ];
-            let _ = writeln!(out, "| {} |", cells.map(|cell| escape::markdown(&cell)).join(" | "));
+            ]);
         }
-        for (label, lines) in self.entries().iter().filter(|(_, lines)| !lines.is_empty()) {
-            let _ = writeln!(out, "\n**{}:**\n", capitalised(label));
-            for line in lines {
-                let _ = writeln!(out, "- {}", escape::markdown(line));
+        if rows.len() > 1 {
+            facts.add(Rank::Decides, Content::Grid { drawing, rows });
+        }
+        facts.append(self.required.facts(&|kind| repository::mark_of(self.report, kind), &[]));
+        let is_excused =
+            |finding: &Finding| finding.state != State::Open && finding.level != Level::Advice;
+        if self.report.findings.iter().any(is_excused) {
+            facts.paragraph(
+                Rank::Weakens,
+                "These marks leave out findings that are accepted or not new.",
+            );
+        }
+        let assumes = self.report.clusters.iter().any(|cluster| !cluster.assumed.is_empty());
+        for (label, lines) in self.entries() {
+            // What was skipped, noted or assumed weakens a pass, however much it is.
+            let weakens = matches!(label, "skipped" | "notes") || label == "clusters" && assumes;
+            let is_listed = weakens || lines.len() <= LISTED_MAX;
+            if !is_listed {
+                facts.entry(
+                    Rank::Weakens,
+                    label,
+                    &format!("{} in all, which --details lists", lines.len()),
+                );
             }
+            facts.entries(Rank::Weakens.only_if(is_listed), label, &lines);
         }
-        out
+        Answer::new(repository::headline(self.report), facts)
     }
 
     pub fn json(&self) -> Value {

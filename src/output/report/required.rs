@@ -1,30 +1,39 @@
-//! The requirements of a user in words, each on a line with its mark.
+//! The requirements of a user in words, each with its mark.
 
+use quorate_harness::promise::Condition;
 use quorate_knowledge::explain::{Requirement, Requirements};
+use quorate_knowledge::guarantee::RequiredModel;
 use quorate_knowledge::topology::Domain;
+use quorate_runs::answer::{Content, Facts, Rank};
 use quorate_runs::judge::Mark;
 
-use super::{counted, entry};
+use super::counted;
 
 #[derive(Debug, Clone, Default)]
-pub struct Required(Vec<(Requirement, String)>);
+pub struct Required(Vec<(Requirement, String)>, Option<Condition>);
 
 /// What every requirement includes.
 const WORKING: &str = "reads and writes work";
 
+/// A reason says by itself what the writes do not survive.
+const DURABLE: &str = "acknowledged writes survive";
+
 impl Required {
     pub fn of(requirements: &Requirements) -> Self {
-        let mut all = Self::default();
+        let condition = requirements.model().and_then(|model| match model {
+            RequiredModel::Condition(condition) => Some(condition),
+            RequiredModel::Implied(_) => None,
+        });
+        let mut all = Self(Vec::new(), condition);
         if let Some(model) = requirements.model() {
             all.add(Requirement::Consistency, model.to_string());
         }
         if requirements.durability {
-            let words = "acknowledged writes survive failovers and the loss of a disk";
-            all.add(Requirement::Durability, words.to_owned());
+            all.add(Requirement::Durability, format!("{DURABLE} failovers and the loss of a disk"));
         }
         if requirements.failures > 0 {
-            let failures = counted(requirements.failures.into(), "failure");
-            all.add(Requirement::Failures, format!("operations survive {failures}"));
+            let nodes = counted(requirements.failures.into(), "failed node");
+            all.add(Requirement::Failures, format!("reads and writes survive {nodes}"));
         }
         for domain in &requirements.zones {
             let (kind, zone) = match domain {
@@ -34,6 +43,11 @@ impl Required {
             all.add(kind, format!("the loss of a {zone} is survived"));
         }
         all
+    }
+
+    /// The required consistency, unless that is only implied by another model.
+    pub(super) fn condition(&self) -> Option<Condition> {
+        self.1
     }
 
     pub fn add(&mut self, kind: Requirement, words: String) {
@@ -48,29 +62,34 @@ impl Required {
         if self.0.is_empty() { WORKING.to_owned() } else { self.words().join(", ") }
     }
 
-    pub(super) fn lines(&self, mark_of: &dyn Fn(Requirement) -> Mark) -> Vec<String> {
-        let line = |kind, words: &str| format!("{} {words}", mark_of(kind).sign());
-        let mut lines: Vec<String> =
-            self.0.iter().map(|(kind, words)| line(*kind, words)).collect();
-        let is_listed = self.0.iter().any(|(kind, _)| *kind == Requirement::Failures);
-        if lines.is_empty() || !is_listed && mark_of(Requirement::Failures) == Mark::Violated {
-            lines.push(line(Requirement::Failures, WORKING));
-        }
-        lines
-    }
-
     /// After a campaign or a probe, whose settings meet the requirements. A finding leaves all of them in doubt.
-    pub fn after_test(&self, has_passed: bool) -> String {
-        self.text(&|_| if has_passed { Mark::Holds } else { Mark::Inconclusive })
+    pub fn after_test(&self, has_passed: bool) -> Facts {
+        self.facts(&|_| if has_passed { Mark::Holds } else { Mark::Inconclusive }, &[])
     }
 
-    /// As an entry of a text.
-    pub fn text(&self, mark_of: &dyn Fn(Requirement) -> Mark) -> String {
-        let mut text = String::new();
-        for (place, line) in self.lines(mark_of).iter().enumerate() {
-            entry(&mut text, if place == 0 { "required" } else { "" }, line);
+    /// A fact for each requirement. One that is missed has all of its `reasons`, which are clauses.
+    pub fn facts(
+        &self,
+        mark_of: &dyn Fn(Requirement) -> Mark,
+        reasons: &[(Requirement, String)],
+    ) -> Facts {
+        let mut all = self.0.clone();
+        let is_listed = all.iter().any(|(kind, _)| *kind == Requirement::Failures);
+        if all.is_empty() || !is_listed && mark_of(Requirement::Failures) == Mark::Violated {
+            all.push((Requirement::Failures, WORKING.to_owned()));
         }
-        text
+        let mut facts = Facts::default();
+        for (kind, words) in all {
+            let own = reasons.iter().filter(|(other, _)| *other == kind);
+            let why = own.map(|(_, why)| why.as_str()).collect::<Vec<_>>().join("; ");
+            let text = match kind {
+                _ if why.is_empty() => words,
+                Requirement::Durability => format!("{DURABLE}: {why}"),
+                _ => format!("{words}: {why}"),
+            };
+            facts.add(Rank::Decides, Content::Requirement { mark: mark_of(kind), text });
+        }
+        facts
     }
 }
 

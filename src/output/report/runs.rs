@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use maud::html;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::ci::{run_case, suite};
 use super::nights::{document, tone};
-use super::{Document, VerdictFile, fit, one_line};
+use super::run::run_case;
+use super::{VerdictFile, caveats_markup, fit, one_line};
+use crate::view::suite;
 
 /// What is escaped in the path of a link.
 const IN_PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
@@ -54,7 +55,7 @@ pub fn runs_page(runs: &[ListedRun]) -> String {
                 } }
                 td { (fit(&result.cluster())) }
                 td { @if *is_simulated { "simulated" } @else { "real" } }
-                td class={ "result " (tone(&result.headline)) } { (one_line(result)) dl.note { (Document::from(result).markup()) } }
+                td class={ "result " (tone(&result.headline)) } { (one_line(result)) div.note { (caveats_markup(result)) } }
             } } }
         } } }
     };

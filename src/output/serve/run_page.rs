@@ -9,7 +9,7 @@ use quorate_harness::world::WorldKind;
 use super::index::{Entry, RunState};
 use super::page::{Page, badge, headline, way_back};
 use super::{address_of, compare, encoded};
-use crate::report::{Document, fit};
+use crate::report::{caveats_markup, fit};
 
 const LIVE: &str = include_str!("live.js");
 
@@ -50,8 +50,8 @@ pub(super) fn page(entry: &Entry, files: &[(String, u64)]) -> Page {
 fn origin(entry: &Entry) -> Markup {
     let directory = entry.dir.path().display().to_string();
     html! {
+        @if let Some(result) = entry.result() { (caveats_markup(result)) }
         dl.facts {
-            @if let Some(result) = entry.result() { (Document::from(result).markup()) }
             dt { "directory" } dd { code { (fit(&directory)) } }
             @if let Some(info) = &entry.info {
                 dt { "started" } dd { (fit(&info.started)) }

@@ -11,6 +11,12 @@ use super::sizes::Absence;
 #[derive(Debug, Clone, Serialize)]
 pub struct Probed {
     pub workload: String,
+    /// The same in its user's words, with its modes.
+    #[serde(skip)]
+    pub cluster: String,
+    /// What explains a measurement that differs from its declaration, as sentences.
+    #[serde(skip)]
+    pub notes: Vec<String>,
     #[serde(rename = "simulated")]
     pub is_simulated: bool,
     pub nodes: usize,

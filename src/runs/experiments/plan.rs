@@ -276,6 +276,8 @@ impl Plan {
             gaps: Vec::new(),
             unmeasured: vec![Absence::Silent, Absence::Stopped],
             limits: Vec::new(),
+            cluster: String::new(),
+            notes: Vec::new(),
             accusation: String::new(),
             lacks_quorums: workload.own_server().is_some_and(|server| server.quorums.is_none())
                 && workload.real().is_some_and(|real| !real.has_leader()),

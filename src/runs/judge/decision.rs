@@ -17,7 +17,6 @@ const WIDTH_MAX: usize = 78;
 
 /// Everything the headline depends on.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Case<'a> {
     pub(super) object: Object,
     pub(super) expect: Expectation,
@@ -43,8 +42,8 @@ pub(super) struct Case<'a> {
     pub(super) has_local_guarantee: bool,
     /// Whether the guarantee only holds if clocks agree.
     pub(super) needs_clocks: bool,
-    /// Whether reads write back, without which no inequality gives linearizability.
-    pub(super) writes_back: bool,
+    /// The faults that took effect, in words; empty if there were none.
+    pub(super) faults: &'a str,
     /// A step of the runbook that stops operations.
     pub(super) outage: Option<Cause>,
     /// Whether the workload injects no faults.
@@ -155,7 +154,13 @@ impl Case<'_> {
 
     /// The headline of a pass. It says if it relies on clocks, if writes were lost, and if there were no faults.
     pub(super) fn passed(&self, pass: Pass, text: &str) -> Headline {
-        let mut text = text.to_owned() + if self.needs_clocks { IF_CLOCKS_AGREE } else { "" };
+        let mut text = text.to_owned();
+        if !self.faults.is_empty() {
+            text += &format!(" under {}", self.faults);
+        }
+        if self.needs_clocks {
+            text += &format!(",{IF_CLOCKS_AGREE}");
+        }
         if self.durability.lost_writes > 0 {
             text += &format!("; {}, which this guarantee allows", self.durability.loss());
         }
@@ -225,7 +230,7 @@ impl Case<'_> {
         }
         if self.expect == Expectation::DURABLE {
             let text = match (self.durability.promise, self.durability.loss()) {
-                (DurabilityPromise::Guaranteed, loss) => format!("Durable, as guaranteed: {loss}"),
+                (DurabilityPromise::Guaranteed, loss) => format!("Durable: {loss}"),
                 (_, loss) => capitalised(&loss),
             };
             return self.passed(pass, &text);
@@ -235,26 +240,7 @@ impl Case<'_> {
         {
             holds += " and durable";
         }
-        self.passed(
-            pass,
-            &match &self.rule {
-                Some(QuorumCondition { symbols, suffices: true })
-                    if condition != Condition::Linearizable =>
-                {
-                    format!("{holds}, as guaranteed by {symbols}")
-                }
-                Some(QuorumCondition { symbols, suffices: true }) if self.writes_back => {
-                    format!("{holds}, as {symbols} with write-back guarantees")
-                }
-                _ if self.is_without_faults
-                    || self.needs_clocks
-                    || self.durability.lost_writes > 0 =>
-                {
-                    format!("{holds}, as guaranteed")
-                }
-                _ => self.with_reason(format!("{holds}, as guaranteed")),
-            },
-        )
+        self.passed(pass, &holds)
     }
 
     /// The headline of a workload that is expected to show an anomaly.
@@ -286,16 +272,11 @@ impl Case<'_> {
             (_, [first, ..]) => super::guarantee::named_with(*first, self.anomalies, self.symptoms),
             (_, []) => "no valid order of the operations".to_owned(),
         };
-        let guarantee = self.strongest().name();
+        let is_stale = what.trim_end_matches('s') == in_words(Anomaly::StaleRead.name());
+        let what =
+            if is_stale && !is_expected { "a read missed an acknowledged write" } else { &what };
         let text =
-            format!("Not {}{}: {what}.", self.strongest().adjective(), as_expected(is_expected));
-        let text = match &self.rule {
-            Some(QuorumCondition { symbols, .. }) => {
-                format!("{text} {symbols} does not guarantee {guarantee}")
-            }
-            None => self
-                .with_reason(format!("{text} This configuration does not guarantee {guarantee}")),
-        };
+            format!("Not {}{}: {what}", self.strongest().adjective(), as_expected(is_expected));
         Headline::violated(text, is_expected)
     }
 
@@ -413,7 +394,7 @@ mod tests {
             hiding_gap: None,
             has_local_guarantee: false,
             needs_clocks: false,
-            writes_back: true,
+            faults: "2 partitions",
             outage: None,
             is_without_faults: false,
             unavailable: "",
@@ -447,26 +428,13 @@ mod tests {
 
     #[test]
     fn what_is_guaranteed_and_tested_holds_or_is_a_bug() {
-        assert_says(
-            &strict(),
-            "✓ Linearizable, as R + W > N and 2W > N with write-back guarantees",
-            0,
-        );
+        assert_says(&strict(), "✓ Linearizable under 2 partitions", 0);
         let promise = Case { expect: Expectation::Promise, ..strict() };
-        assert_says(
-            &promise,
-            "✓ Linearizable, as R + W > N and 2W > N with write-back guarantees",
-            0,
-        );
-        let calm = Case { is_without_faults: true, rule: None, ..strict() };
-        assert_says(&calm, "✓ Linearizable, as guaranteed; no faults were injected", 0);
-        let in_words = Case { rule: None, ..strict() };
-        assert_says(&in_words, "✓ Linearizable, as guaranteed (majorities meet)", 0);
-        let long = Case {
-            because: "so many words that they fill more than a line of a terminal",
-            ..in_words
-        };
-        assert_says(&long, "✓ Linearizable, as guaranteed", 0);
+        assert_says(&promise, "✓ Linearizable under 2 partitions", 0);
+        let calm = Case { is_without_faults: true, faults: "", ..strict() };
+        assert_says(&calm, "✓ Linearizable; no faults were injected", 0);
+        let timed = Case { needs_clocks: true, ..strict() };
+        assert_says(&timed, "✓ Linearizable under 2 partitions, if clocks agree", 0);
         let lost =
             Case { verdict: Verdict::Invalid, anomalies: &[Anomaly::LostWrite], ..bug(strict()) };
         let text = "✗ BUG: linearizability is guaranteed but was violated: lost write";
@@ -487,7 +455,7 @@ mod tests {
 
     #[test]
     fn what_is_weaker_by_design_is_no_bug_and_no_all_clear() {
-        let text = "✗ Not linearizable: stale reads. R + W <= N does not guarantee linearizability";
+        let text = "✗ Not linearizable: a read missed an acknowledged write";
         for condition in [Condition::WrittenValues, Condition::Eventual] {
             assert_says(&stale(condition), text, 1);
             for (expect, code) in [
@@ -495,6 +463,7 @@ mod tests {
                 (Expectation::Anomaly(Anomaly::StaleRead), 0),
                 (Expectation::Anomaly(Anomaly::LostWrite), 1),
             ] {
+                let text = if code == 0 { "✗ Not linearizable: stale reads" } else { text };
                 assert_says(&Case { expect, ..stale(condition) }, text, code);
             }
             let none = "? Inconclusive: linearizable so far, but R + W <= N does not guarantee it";
@@ -505,7 +474,7 @@ mod tests {
         let eventual = Case { rule: anti_entropy, ..stale(Condition::Eventual) };
         assert_says(&eventual, text, 1);
         let eventual = Case { expect: Expectation::Promise, ..eventual };
-        assert_says(&eventual, "✓ Eventually consistent, as guaranteed (majorities meet)", 0);
+        assert_says(&eventual, "✓ Eventually consistent under 2 partitions", 0);
         let nothing = Case { expect: Expectation::Promise, ..stale(Condition::WrittenValues) };
         assert_says(&nothing, "? Inconclusive: nothing is guaranteed (majorities meet)", 2);
         // Expecting a stale read does not excuse a violation of the guarantee.
@@ -559,7 +528,7 @@ mod tests {
     #[test]
     fn queues_are_asked_for_what_was_put_in() {
         let queue = Case { object: Object::Queue, condition: Condition::AtLeastOnce, ..strict() };
-        let text = "✓ Delivered at least once, as guaranteed by R + W > N and 2W > N";
+        let text = "✓ Delivered at least once under 2 partitions";
         assert_says(&queue, text, 0);
         let lost = Case {
             condition: Condition::WrittenValues,
@@ -568,10 +537,6 @@ mod tests {
             anomalies: &[Anomaly::LostElement],
             ..queue
         };
-        assert_says(
-            &lost,
-            "✗ Not delivered at least once: lost element. This configuration does not guarantee at-least-once delivery",
-            1,
-        );
+        assert_says(&lost, "✗ Not delivered at least once: lost element", 1);
     }
 }

@@ -16,6 +16,7 @@ use quorate_checker::{
 use quorate_harness::protocol::{Key, NodeId, NodeSet, Object};
 use quorate_harness::scheduler::Scheduler;
 use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::millis;
 use quorate_knowledge::workloads::{Expectation, NamedAnomaly, RunSpec};
 
 use super::Violation;
@@ -37,6 +38,10 @@ pub(super) struct Loss {
     pub(super) is_emptied: bool,
     /// The evidence, in sentences.
     pub(super) story: String,
+    /// The write that the evidence names, as a timeline would label it.
+    label: String,
+    /// A sentence about that write, for a counterexample that does not show it.
+    introduction: Option<String>,
 }
 
 /// How the nodes answered the last reads of an object.
@@ -286,19 +291,24 @@ impl Ending {
         missed: &[(&Op, ValueId)],
         round: &Round,
     ) {
+        let Some(&(write, value)) = missed.last() else { return };
         let loss = self.losses.entry(name_of(key)).or_insert_with(|| {
             let found: BTreeSet<_> = reads.values().map(|id| history.values.get(*id).to_string()).collect();
             let found = found.into_iter().collect::<Vec<_>>().join(" or ");
             let nodes = names(workload, reads.keys().copied()).join(", ");
-            let last = missed.last().map(|(_, value)| match history.values.get(*value) { Value::Nil => "delete".to_owned(), value => format!("write of {value}") });
-            let (when, last) = (&round.when, last.unwrap_or_default());
-            let story = format!(
-                "{when}. Reads through {nodes} then returned {found}, so the acknowledged {last} is lost."
-            );
+            let (last, label) = match history.values.get(value) {
+                Value::Nil => ("delete".to_owned(), " delete ".to_owned()),
+                value => (format!("write of {value}"), format!(" write {value} ")),
+            };
+            let (when, process) = (&round.when, write.process());
+            let story = format!("{when}. Reads through {nodes} then returned {found}, so the acknowledged {last} is lost.");
+            let [from, to] = [write.call_time, write.ret_time].map(|time| millis(time as f64, 3));
+            let introduction = format!("Process {process}'s {last}, from {from} ms to {to} ms, was acknowledged too.");
             let is_nil = |id: ValueId| *history.values.get(id) == Value::Nil;
-// With a delete, an empty register only shows that an older operation has won.
-let is_emptied = reads.values().copied().all(is_nil) && !key.ops.iter().filter_map(super::last_reads::written).any(is_nil);
-            Loss { writes: BTreeMap::new(), is_emptied, story }
+            // With a delete, an empty register only shows that an older operation has won.
+            let has_delete = key.ops.iter().filter_map(super::last_reads::written).any(is_nil);
+            let is_emptied = reads.values().copied().all(is_nil) && !has_delete;
+            Loss { writes: BTreeMap::new(), is_emptied, story, label, introduction: Some(introduction) }
         });
         loss.writes
             .extend(missed.iter().map(|(write, _)| (write.call, write.ret_time.try_into().ok())));
@@ -338,7 +348,16 @@ let is_emptied = reads.values().copied().all(is_nil) && !key.ops.iter().filter_m
                  acknowledged write is lost."
             );
             let writes = missing.iter().map(|value| (*value as u32, None)).collect();
-            self.losses.insert(key.to_string(), Loss { writes, is_emptied: *is_empty, story });
+            self.losses.insert(
+                key.to_string(),
+                Loss {
+                    writes,
+                    is_emptied: *is_empty,
+                    story,
+                    label: String::new(),
+                    introduction: None,
+                },
+            );
         }
         self.tested += store.remains.len() as u64;
         for key in lagging {
@@ -384,6 +403,8 @@ let is_emptied = reads.values().copied().all(is_nil) && !key.ops.iter().filter_m
                 if !is_zombie_read {
                     explanation.title = lost_title(key);
                 }
+                let is_shown = explanation.timeline.contains(&loss.label);
+                explanation.story.extend(loss.introduction.clone().filter(|_| !is_shown));
                 explanation.story.push(loss.story.clone());
             }
             (Anomaly::LostWrite, None)

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use quorate_checker::{Function, History, NO_TIME, Op, Outcome, ValueId};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::object::{Span, Spans};
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
+use quorate_harness::support::wording::{all_of, counted, plural};
 use quorate_knowledge::workloads::RunSpec;
 use serde::{Deserialize, Serialize};
 
@@ -68,6 +70,32 @@ pub struct Evidence {
     pub unexplained: u64,
     /// Why some or all violations could not have been observed; empty unless this makes the headline inconclusive.
     pub vacuous: String,
+}
+
+impl Evidence {
+    /// Its faults, such as "11 partitions and 10 crashes"; empty if it had none.
+    #[doc(hidden)]
+    pub fn faults_in_words(&self) -> String {
+        let mut kinds: Vec<_> = self.faults.iter().filter(|(_, fault)| fault.times > 0).collect();
+        kinds.stable_sort_by_key(|(_, fault)| std::cmp::Reverse(fault.times));
+        let words = kinds.iter().map(|(kind, fault)| match &***kind {
+            "crash" => format!("{} {}", fault.times, plural(fault.times, "crash", "crashes")),
+            "partition" | "pause" | "wipe" => counted(fault.times, kind),
+            _ => counted(fault.times, &format!("{kind} fault")),
+        });
+        all_of(&words.collect::<Vec<_>>())
+    }
+
+    /// The same for a headline, which has no room for many kinds.
+    pub(super) fn faults_in_short(&self) -> String {
+        const KINDS_MAX: usize = 2;
+        let counts = || self.faults.values().map(|fault| fault.times).filter(|times| *times > 0);
+        if counts().count() > KINDS_MAX {
+            counted(counts().sum(), "fault")
+        } else {
+            self.faults_in_words()
+        }
+    }
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature is serde's")]

@@ -52,6 +52,8 @@ pub struct Grounds {
 
 /// What checking a run found.
 pub(super) struct Findings<'a> {
+    /// The faults that took effect, in words.
+    pub(super) faults: &'a str,
     pub(super) expect: Expectation,
     pub(super) gaps: &'a [Gap],
     pub(super) verdict: Verdict,
@@ -193,7 +195,7 @@ impl Findings<'_> {
             hiding_gap: gaps.iter().find(may_hide_violation).filter(|_| workload.is_real()),
             has_local_guarantee: !within.is_empty(),
             needs_clocks: workload.needs_clocks(),
-            writes_back: workload.modelled_config().is_some_and(|config| config.write_back),
+            faults: self.faults,
             outage: workload.outage(),
             is_without_faults: is_without_faults(workload),
             unavailable: unavailable.as_deref().or(excess.as_deref()).unwrap_or_default(),

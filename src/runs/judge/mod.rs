@@ -74,6 +74,7 @@ pub use hierarchy::{Hierarchy, Row};
 pub use history::{CheckedProperty, HistoryResult, named_anomalies, untested};
 pub use objects::{checked_as, read_as};
 pub use quorate_harness::support::statistics::quantile;
+pub(crate) use quorums::as_set;
 pub use staleness::{OverallStaleness, OverallTimes};
 pub use summary::Summary;
 pub(crate) use summary::{gaps_of_streamed, streamed, summarize_with_grounds};
@@ -254,6 +255,7 @@ fn judge_in(
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let hierarchy = hierarchy.of(object);
     let (headline, judgement, mut grounds) = Findings {
+        faults: &evidence.faults_in_short(),
         expect,
         gaps: &gaps,
         verdict,

@@ -21,7 +21,7 @@ use crate::timing::{Replicas, ReplicasByCall, Shortfall};
 pub(super) const TOO_FEW_REPLICAS: &str = "too-few-replicas";
 pub(super) const DISAGREEING_READS: &str = "disagreeing-reads";
 
-fn as_set(nodes: NodeSet, names: &[String]) -> String {
+pub(crate) fn as_set(nodes: NodeSet, names: &[String]) -> String {
     let names: Vec<&str> = nodes.iter().map(|node| &*names[usize::from(node)]).collect();
     format!("{{{}}}", names.join(", "))
 }

@@ -178,6 +178,7 @@ pub(crate) fn streamed(workload: &RunSpec, run: &Run) -> Option<Headline> {
     };
     let guarantee = forbidden.map_or(guarantee, |it| Guarantee::Violated(named(*it, &anomalies)));
     let findings = Findings {
+        faults: "",
         expect: workload.expect,
         gaps: &gaps_of_streamed(workload, run),
         verdict,

@@ -52,6 +52,29 @@ impl Plan {
 
     fn measure(&self, operator: &mut dyn Operator, watch: Watch<'_>) -> Probed {
         let mut probed = measure_all(self, operator, watch);
+        let (workload, config) = (&self.workload, self.workload.modelled_config());
+        probed.cluster = match (workload.plain_store(), workload.real()) {
+            (Some(store), _) if !workload.has_own_name() => store.to_string(),
+            (_, Some(real)) => format!("{}{}", probed.workload, real.modes_in_words()),
+            _ => probed.workload.clone(),
+        };
+        let is_larger =
+            |size: &QuorumSize| size.declared.is_some() && size.measured() > size.declared;
+        if is_larger(&probed.reads)
+            && config.as_ref().is_some_and(|config| config.reads_always_write())
+        {
+            probed
+                .notes
+                .push("A read needs W replicas too, because it writes its value back.".to_owned());
+        }
+        if is_larger(&probed.writes)
+            && config.as_ref().is_some_and(|config| config.writes_read_first())
+        {
+            probed.notes.push(
+                "A write needs R replicas too, because it first asks for the latest version."
+                    .to_owned(),
+            );
+        }
         probed.accusation = Headline::accusation(std::slice::from_ref(&self.workload));
         probed
     }

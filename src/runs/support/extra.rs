@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use anyhow::{Result, anyhow};
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::notify_once;
 
 /// Does some work, and turns a panic in it into an error. `activity` is a word such as "shrinking".
 pub fn catch<T>(activity: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
@@ -17,7 +17,7 @@ pub fn catch<T>(activity: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
         // This one lets a test send a signal at an exact moment.
         #[cfg(debug_assertions)]
         if std::env::var("QUORATE_FAILPOINT").is_ok_and(|name| name == format!("wait:{activity}")) {
-            warn_once("failpoint: waiting for the end of the input");
+            notify_once("failpoint: waiting for the end of the input");
             std::io::copy(&mut std::io::stdin(), &mut std::io::sink())?;
         }
         work()
@@ -31,6 +31,6 @@ pub fn catch<T>(activity: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
 /// Like [`catch`], for work that the result can do without. A failure is only a warning.
 pub fn attempt<T>(activity: &str, work: impl FnOnce() -> Result<T>) -> Option<T> {
     catch(activity, work)
-        .inspect_err(|error| warn_once(&format!("{error:#}. The verdict is not affected")))
+        .inspect_err(|error| notify_once(&format!("{error:#}. The verdict is not affected")))
         .ok()
 }

@@ -27,6 +27,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::answer::Facts;
 use crate::compat::json::in_verdict;
 use crate::judge::{
     DurabilityResult, Evidence, FaultCost, Grounds, Headline, Hierarchy, Judged, Judgement,
@@ -73,6 +74,10 @@ pub struct VerdictFile {
     unconfirmed_faults: BTreeMap<String, u64>,
     #[doc(hidden)]
     pub caveats: Caveats,
+    /// What decides or weakens the headline, as every view shows it.
+    #[serde(skip_serializing_if = "Facts::is_empty")]
+    #[doc(hidden)]
+    pub facts: Facts,
     final_reads: Json,
     recovery: Json,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -146,7 +151,7 @@ enum Subject {
 pub struct Guarantee {
     pub condition: String,
     /// The condition in words.
-    name: String,
+    pub name: String,
     pub because: String,
     pub reason: String,
     remedy: String,
@@ -345,6 +350,7 @@ impl VerdictFile {
             evidence: result.evidence.clone(),
             unconfirmed_faults: converted(&timing.service.unconfirmed),
             caveats: caveats_of_run(workload, timing, result, None),
+            facts: Facts::default(),
             final_reads: json!(result.final_reads),
             recovery: json!(result.recovery),
             durability: None,

@@ -146,7 +146,12 @@ fn fence(text: &str, least: usize) -> String {
 
 /// A code span for a table cell of Markdown.
 pub fn markdown_code_cell(text: &str) -> String {
-    let text = line(text).replace('|', "\\|");
+    markdown_code(&text.replace('|', "\\|"))
+}
+
+/// A code span of Markdown.
+pub fn markdown_code(text: &str) -> String {
+    let text = line(text);
     // Markdown removes one space from each end.
     let is_padded = text.starts_with(['`', ' ']) || text.ends_with(['`', ' ']);
     let (fence, space) = (fence(&text, 1), if is_padded { " " } else { "" });

@@ -1,35 +1,64 @@
-//! What stands below the headline of a comparison.
+//! The answer of a comparison.
 
+use crate::report::deployment::assumptions;
 use quorate_harness::support::time::show_duration;
+use quorate_harness::support::wording::sentence;
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::campaigns::compare::{Capacity, Scenario, WriteBackCost};
 
 use super::choice::ChoiceReport;
-use super::{ComparisonReport, millis_in_table, percentile, rate};
+use super::{ComparisonReport, gate, millis_in_table, percentile, rate};
 use crate::report::text::guarantee;
 
 /// The share of the cores from which other programs get a warning.
 const BUSY: f64 = 0.4;
 
-/// A label with its texts.
-type Entry = (&'static str, Vec<String>);
-
 impl ComparisonReport<'_> {
-    /// The entries below the headline, each with its label.
-    pub(super) fn summary(&self) -> Vec<(&'static str, String)> {
+    /// `shown` are the scenarios whose figures are more than background.
+    pub fn answer(&self, shown: &[Scenario]) -> Answer {
         let (checked, headline, choice) =
             (self.checked(), self.headline(), ChoiceReport(self.choice()));
+        let mut facts = Facts::default();
+        facts.paragraph(Rank::Decides, &self.subject());
+        // A gate answers with its own table.
+        facts
+            .append_at_most(Rank::Decides.only_if(self.regressions.is_none()), self.figures(shown));
+        facts.append(self.regressions.map(gate::facts).unwrap_or_default());
         let is_in_headline = self.regressions.is_none() && headline.exit_code() == 0;
-        let name = (choice.row().is_some() && !is_in_headline).then(|| choice.name());
-        // Only the headline gives a verdict.
-        let text = checked.reason().unwrap_or(&checked.text);
-        let checked = (checked != headline).then(|| text[..1].to_lowercase() + &text[1..]);
-        let name = name.map(|name| ("best", name));
-        name.into_iter()
-            .chain(choice.entries())
-            .chain(checked.map(|text| ("checked", text)))
-            .chain(self.write_back().map(|text| ("write-back", text)))
-            .chain(self.busy_machine().map(|text| ("warning", text)))
-            .collect()
+        if choice.row().is_some() && !is_in_headline {
+            facts.entry(Rank::Decides, "best", &choice.name());
+        }
+        facts.append(choice.facts());
+        if checked != headline {
+            // Only the headline gives a verdict.
+            facts.entry(
+                Rank::Decides,
+                "checked",
+                &sentence(checked.reason().unwrap_or(&checked.text)),
+            );
+        }
+        facts.entry(Rank::Decides, "write-back", &self.write_back().unwrap_or_default());
+        for (label, text) in self.facts() {
+            let rank = match label {
+                "not tested" | "note" | "shards" => Rank::Weakens,
+                "cluster" => Rank::Decides.only_if(!self.plan.is_simulated()),
+                "load" | "method" | "predicted" | "members" => Rank::Background,
+                _ => Rank::Decides,
+            };
+            facts.entry(rank, label, &text);
+        }
+        facts.append(self.grounds());
+        facts.listing(Rank::Background, &self.in_full());
+        facts.warn(&Vec::from_iter(self.busy_machine()));
+        Answer::new(headline, facts)
+    }
+
+    /// The cluster and its load.
+    fn subject(&self) -> String {
+        let place = if self.plan.is_simulated() { "simulated" } else { "measured on" };
+        let cluster = self.shared_cluster().unwrap_or_else(|| "clusters".to_owned());
+        let load = self.plan.rows.first().map(|row| self.load(row)).unwrap_or_default();
+        format!("{place} {cluster}; {load}")
     }
 
     fn write_back(&self) -> Option<String> {
@@ -39,7 +68,7 @@ impl ComparisonReport<'_> {
             [with, without].map(|time| millis_in_table(time as f64)),
         );
         Some(format!(
-            "reads also wait for W replicas: {with} ms instead of {without} ms at N={} R={} W={}. To compare without it, add --set write_back=false",
+            "Reads also wait for W replicas: {with} ms instead of {without} ms at N={} R={} W={}. To compare without that, add --style last-write-wins or --set write_back=false.",
             config.n, config.r, config.w
         ))
     }
@@ -51,21 +80,17 @@ impl ComparisonReport<'_> {
         ))
     }
 
-    /// What the guarantee of the recommended row, or else of the first, rests on: its name, and labelled texts.
-    pub(super) fn grounds(&self) -> Option<(String, Vec<Entry>)> {
+    /// What the guarantee of the recommended row, or else of the first, rests on.
+    fn grounds(&self) -> Facts {
+        let mut facts = Facts::default();
         let place = self.results.advice(self.plan).map_or(0, |advice| advice.choice);
-        let row = self.plan.rows.get(place)?;
-        let mut entries = Vec::new();
-        if row.workload.target.is_database() {
-            let promise = row.workload.promise();
-            entries
-                .push(("guaranteed", vec![format!("{} {}", guarantee(&promise), promise.reason)]));
-        }
-        let store = row.workload.store_in_words();
-        entries.push(("is for", Vec::from_iter(store)));
-        entries.push(("assumes", row.assumptions.iter().map(ToString::to_string).collect()));
-        entries.retain(|(_, texts)| !texts.is_empty());
-        (!entries.is_empty()).then(|| (self.name(place), entries))
+        let Some(row) = self.plan.rows.get(place) else { return facts };
+        let promise = row.workload.promise();
+        let text = format!("With {}: {}", self.name(place), guarantee(&promise));
+        facts.entry(Rank::Decides.only_if(row.workload.target.is_database()), "guaranteed", &text);
+        facts.entry(Rank::Background, "guaranteed", &promise.reason);
+        assumptions(&mut facts, Rank::Weakens, &row.assumptions);
+        facts
     }
 
     /// The groups of configurations whose latencies cannot be told apart under a condition, in words.

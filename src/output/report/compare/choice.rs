@@ -4,10 +4,11 @@ use std::ops::Deref;
 
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
-use quorate_harness::support::wording::percent_as_option;
+use quorate_harness::support::wording::{percent_as_option, sentence};
 use quorate_knowledge::databases::settings::{DatabaseSetting, Value};
 use quorate_knowledge::guarantee::Missed;
-use quorate_runs::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
+use quorate_runs::answer::{Facts, Rank};
+use quorate_runs::campaigns::compare::verdict::{Choice, Compared, Of, READS, WRITES, reasons};
 use quorate_runs::campaigns::compare::{Placed, Point, Scenario};
 use quorate_runs::campaigns::ranking::{Entry, Loss};
 
@@ -16,16 +17,6 @@ use crate::report::{counted, required};
 
 /// The share of errors that a recommendation mentions.
 const ERRORS_LEAST: f64 = 0.01;
-
-/// A condition as the beginning of a sentence.
-fn during(scenario: Scenario) -> &'static str {
-    match scenario {
-        Scenario::Healthy => "even without faults",
-        Scenario::Partitioned => "while a node was cut off",
-        Scenario::OneSlowNode => "while a node was slow",
-        Scenario::NodeDown => "while a node was down",
-    }
-}
 
 /// Puts a choice into words.
 pub(super) struct ChoiceReport<'r>(pub(super) Choice<'r>);
@@ -39,17 +30,14 @@ impl<'r> Deref for ChoiceReport<'r> {
 }
 
 impl ChoiceReport<'_> {
-    /// Why the first row won and what was required, each with a label.
-    pub(super) fn entries(&self) -> Vec<(&'static str, String)> {
-        let plan = self.compared.plan;
+    /// Why the first row won, and what was required.
+    pub(super) fn facts(&self) -> Facts {
+        let (mut facts, plan) = (Facts::default(), self.compared.plan);
         let stale = plan
             .demands
             .staleness
             .map(|most| format!("at most {} of reads stale", percent_as_option(most)));
-        let wanted = (
-            "required",
-            [required(&plan.requirements()), Vec::from_iter(stale)].concat().join(", "),
-        );
+        let wanted = [required(&plan.requirements()), Vec::from_iter(stale)].concat().join("; ");
         let Some(best) = self.best() else {
             let none = if plan
                 .rows
@@ -63,13 +51,13 @@ impl ChoiceReport<'_> {
             let is_too_slow = |it: &Placed| it.entry.missed.contains(&Missed::Latency);
             let is_weak =
                 self.ranking.len() > 1 && self.unmet().is_none() && !is_too_slow(&self.ranking[0]);
-            return [
-                is_weak.then(|| ("advice", none.to_owned())),
-                (!plan.demands.stated.is_empty()).then_some(wanted),
-            ]
-            .into_iter()
-            .flatten()
-            .collect();
+            if is_weak {
+                facts.entry(Rank::Decides, "advice", &sentence(none));
+            }
+            if !plan.demands.stated.is_empty() {
+                facts.entry(Rank::Decides, "required", &sentence(&wanted));
+            }
+            return facts;
         };
         let point = self.compared.results.of(best.row, plan.scenarios[0])[0];
         let is_behind = point.measured.bottleneck().map(|_| {
@@ -79,10 +67,19 @@ impl ChoiceReport<'_> {
         let warnings =
             plan.rows[best.row].answer.iter().flat_map(|it| it.guarantee.warnings.clone());
         let (clause, explanation) = self.why().unwrap_or_default();
-        let mut all = vec![("why", clause + explanation)];
-        all.extend(self.speed(best, point).map(|text| ("speed", text)));
-        all.push(wanted);
-        all.extend(self.further_settings(best.row).map(|text| ("only with", text)));
+        facts.entry(Rank::Decides, "why", &sentence(&(clause + explanation)));
+        facts.entry(Rank::Decides, "required", &sentence(&wanted));
+        let is_ranked_by_errors = Self::failed_share(point).is_some();
+        facts.entry(
+            Rank::Decides.only_if(is_ranked_by_errors),
+            "speed",
+            &self.speed(best, point).unwrap_or_default(),
+        );
+        facts.entry(
+            Rank::Weakens,
+            "only with",
+            &self.further_settings(best.row).unwrap_or_default(),
+        );
         let mut hint =
             "To state your own requirements, use --consistency, --failures and --may-lose-writes."
                 .to_owned();
@@ -90,15 +87,16 @@ impl ChoiceReport<'_> {
         if row.answer.is_some() && (row.workload.is_real() || row.workload.database.is_some()) {
             hint += " The command `recommend` also tries the settings that are not compared here.";
         }
-        all.extend((!best.reasons.is_empty()).then_some(("note", hint)));
-        all.extend(
-            is_behind
-                .into_iter()
-                .chain(self.errors(best.row))
-                .chain(warnings)
-                .map(|text| ("caveat", text)),
+        if !best.reasons.is_empty() {
+            facts.entry(Rank::Decides, "note", &hint);
+        }
+        facts.entries(Rank::Weakens, "faults", &self.errors(best.row));
+        facts.sentences(
+            Rank::Weakens,
+            "caveat",
+            &is_behind.into_iter().chain(warnings).collect::<Vec<_>>(),
         );
-        all
+        facts
     }
 
     /// Why the recommended row won, as a clause. A sentence may follow it, for which a picture has no room.
@@ -145,8 +143,15 @@ impl ChoiceReport<'_> {
         let medians = [(READS, "reads"), (WRITES, "writes")]
             .map(|(times, name)| Some(format!("{name} {}", self.median(point, times)?)));
         let medians = medians.into_iter().flatten().collect::<Vec<_>>().join(", ");
-        let text =
-            format!("a typical operation takes {wait} ms ({medians}; {})", point.scenario.name());
+        let failures = if Self::failed_share(point).is_some() {
+            ", in which a failed operation counts as a timeout"
+        } else {
+            ""
+        };
+        let text = format!(
+            "the medians are: {medians} ({}). Rows are ranked by their weighted mean{failures}: {wait} ms.",
+            point.scenario.name()
+        );
         Some(match best.entry.capacity {
             most if plan.rates.are_several() && most > 0.0 && most < f64::MAX => {
                 format!("it sustains {}/s; at {}/s, {text}", rate(most), rate(point.rate))
@@ -237,28 +242,26 @@ impl ChoiceReport<'_> {
         })
     }
 
-    /// A clause for each condition under which operations of a row have failed.
+    /// The share of all operations that failed; `None` if it is not worth mentioning.
+    fn failed_share(point: &Point) -> Option<f64> {
+        Some(1.0 - point.measured.all.availability()?.value).filter(|share| *share >= ERRORS_LEAST)
+    }
+
+    /// A sentence for each condition under which operations of a row have failed. Each share is of the whole run, so the
+    /// sentence says for how much of it the fault lasted.
     fn errors(&self, row: usize) -> Vec<String> {
-        let share = |scenario: &Scenario| {
-            let failed = 1.0
-                - self
-                    .compared
-                    .results
-                    .of(row, *scenario)
-                    .first()?
-                    .measured
-                    .all
-                    .availability()?
-                    .value;
-            (failed >= ERRORS_LEAST).then(|| {
-                format!(
-                    "{}, {} of its operations failed",
-                    during(*scenario),
-                    percent_in_table(failed)
-                )
+        let Compared { plan, results, .. } = self.compared;
+        let sentence = |scenario: &Scenario| {
+            let share = percent_in_table(Self::failed_share(results.of(row, *scenario).first()?)?);
+            let condition = scenario.about(plan.is_real().then_some("one node"));
+            Some(match scenario {
+                Scenario::Healthy => {
+                    format!("Even without faults, {share} of all operations failed.")
+                }
+                _ => format!("{share} of all operations failed in runs in which {condition}."),
             })
         };
-        self.compared.plan.scenarios.iter().filter_map(share).collect()
+        plan.scenarios.iter().filter_map(sentence).collect()
     }
 
     /// The median latency; with clients in several zones, those of the fastest and the slowest zone.

@@ -1,21 +1,19 @@
 //! What the gate of a comparison has found, as a table and as JSON.
 
-use std::fmt::Write as _;
-
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::campaigns::compare::Check;
 use quorate_runs::campaigns::compare::verdict::{Gated, Regressions, change, value};
 use serde_json::{Value as Json, json};
 
 use super::rate;
-use crate::report::wrap;
 
-pub(super) const COLUMNS: [&str; 7] = ["", "old", "new", "change", "bounds", "detectable", ""];
+const COLUMNS: [&str; 7] = ["", "old", "new", "change", "bounds", "detectable", ""];
 
-pub(super) fn title(point: &Gated) -> String {
+fn title(point: &Gated) -> String {
     format!("{}, {}, {}/s", point.name, point.condition, rate(point.rate))
 }
 
-pub(super) fn rows(point: &Gated) -> impl Iterator<Item = [String; 7]> {
+fn rows(point: &Gated) -> impl Iterator<Item = [String; 7]> {
     point.checks.iter().map(
         |&Check { figure, old, new, change: by, detectable, outcome, .. }| {
             let outcome = ["not gated", "passed", "undecided", "FAILED"][outcome as usize];
@@ -34,7 +32,7 @@ pub(super) fn rows(point: &Gated) -> impl Iterator<Item = [String; 7]> {
 }
 
 /// The regressions that the table of figures lacks, and notes on it.
-pub(super) fn remarks(regressions: &Regressions) -> Vec<String> {
+fn remarks(regressions: &Regressions) -> Vec<String> {
     let of_rates =
         regressions.found.iter().filter(|it| ["throughput", "highest rate"].contains(&it.figure));
     let legend = "Old and new are those of a typical round, so they differ from figures over all rounds. \
@@ -47,21 +45,16 @@ pub(super) fn remarks(regressions: &Regressions) -> Vec<String> {
         .collect()
 }
 
-pub(super) fn text(regressions: &Regressions) -> String {
-    let line = |[figure, old, new, change, bounds, detectable, outcome]: [&str; 7]| {
-        format!(
-            "  {figure:<13}{old:>10}{new:>10}{change:>7} {bounds:>15}{detectable:>11}  {outcome}"
-        )
-        .trim_end()
-        .to_owned()
-    };
-    let mut out = wrap(&format!("Gate: {}.", regressions.summary()), 0, 2);
-    let _ = writeln!(out, "{}", line(COLUMNS));
+pub(super) fn facts(regressions: &Regressions) -> Facts {
+    let mut facts = Facts::default();
+    facts.paragraph(Rank::Decides, &format!("Gate: {}.", regressions.summary()));
     for point in &regressions.points {
-        out += &wrap(&title(point), 0, 4);
-        out.extend(rows(point).map(|row| line(row.each_ref().map(String::as_str)) + "\n"));
+        facts.heading(Rank::Decides, &title(point));
+        let all = [COLUMNS.map(str::to_owned)].into_iter().chain(rows(point));
+        facts.table(Rank::Decides, all.map(Vec::from).collect());
     }
-    out + &wrap(&remarks(regressions).join(" "), 0, 0)
+    facts.paragraph(Rank::Weakens, &remarks(regressions).join(" "));
+    facts
 }
 
 pub(super) fn json(regressions: &Regressions) -> Json {

@@ -5,10 +5,9 @@ use quorate_runs::campaigns::compare::verdict::{Grid, GridCell};
 use quorate_runs::campaigns::compare::{Point, Scenario, Standing};
 
 use super::{ComparisonReport, margin, millis_in_table, percent_in_table, shown};
-use crate::report::wrap;
 
 const WIDTH: usize = 80;
-/// A cell with the full colour is at least so many times as slow as the fastest.
+/// A cell with the full bar is at least so many times as slow as the fastest.
 const HEAT_RANGE_LEAST: f64 = 2.0;
 
 /// What a cell shows.
@@ -18,21 +17,23 @@ struct Figures {
     /// Empty for simulated figures, which the same command repeats exactly.
     spread: [String; 2],
     stale: String,
+    is_stale: bool,
     failures: u16,
     troubles: Vec<String>,
 }
 
 impl Figures {
-    fn lines(self, is_chosen: bool) -> Vec<String> {
-        let mut lines =
-            vec![self.medians.map_or("not modelled".to_owned(), |medians| medians.join("/"))];
+    /// A cell says what matters on its side of the line: how often reads are stale, or else how much it survives.
+    fn lines(self, cell: GridCell, is_chosen: bool, allows_stale_reads: bool) -> Vec<String> {
+        let medians = self.medians.map_or("not modelled".to_owned(), |medians| medians.join("/"));
+        let mut lines = vec![medians + if is_chosen { " ◀" } else { "" }];
         lines.extend(Some(self.spread.join("/")).filter(|spread| spread.len() > 1));
-        lines.push(format!(
-            "{} f={}{}",
-            self.stale,
-            self.failures,
-            if is_chosen { " ◀" } else { "" }
-        ));
+        if !cell.overlaps || self.is_stale {
+            lines.push(format!("{} stale", self.stale));
+        }
+        if cell.overlaps || allows_stale_reads {
+            lines.push(format!("survives {}", self.failures));
+        }
         lines.extend(self.troubles);
         lines
     }
@@ -73,6 +74,7 @@ impl ComparisonReport<'_> {
                 seen.stale().filter(|_| is_timed).map(|stale| stale.value),
                 percent_in_table,
             ),
+            is_stale: seen.stale().is_some_and(|stale| stale.value > 0.0),
             failures: row.failures(),
             troubles: troubles.into_iter().flatten().collect(),
         }
@@ -86,10 +88,38 @@ impl ComparisonReport<'_> {
         };
         let rate =
             if self.plan.rates.are_several() { " These are for the lowest rate." } else { "" };
-        let text = format!(
-            "Each cell has the {how} median read/write in ms{spread}, the share of stale reads, and the failures survived (f).{rate} R + W > N below the line. ◀ is recommended."
-        );
-        wrap(&text, 0, 0)
+        format!(
+            "Cells show the {how} median read/write in ms{spread}.{rate} Where R + W > N, below the line, a cell says how many failed nodes it survives. ◀ is recommended."
+        )
+    }
+
+    fn cell_lines(&self, cell: GridCell, scenario: Scenario, chosen: Option<usize>) -> Vec<String> {
+        let demands = &self.plan.demands;
+        let allows_stale_reads = demands.staleness.is_some() || chosen == Some(cell.row);
+        self.figures_of(self.point_of(cell, scenario)).lines(
+            cell,
+            chosen == Some(cell.row),
+            allows_stale_reads,
+        )
+    }
+
+    /// A grid as a table, which has no line.
+    pub(super) fn grid_as_rows(
+        &self,
+        grid: &Grid,
+        scenario: Scenario,
+        chosen: Option<usize>,
+    ) -> Vec<Vec<String>> {
+        let mut rows = vec![[&[String::new()], &grid.writes[..]].concat()];
+        for (read, name) in grid.reads.iter().enumerate() {
+            let text = |write| {
+                grid.cell(read, write)
+                    .map(|cell| self.cell_lines(cell, scenario, chosen).join(", "))
+            };
+            let cells = (0..grid.writes.len()).map(|write| text(write).unwrap_or_default());
+            rows.push([name.clone()].into_iter().chain(cells).collect());
+        }
+        rows
     }
 
     /// A grid that is too wide goes on below.
@@ -99,9 +129,7 @@ impl ComparisonReport<'_> {
         scenario: Scenario,
         chosen: Option<usize>,
     ) -> String {
-        let lines = |cell: GridCell| {
-            self.figures_of(self.point_of(cell, scenario)).lines(chosen == Some(cell.row))
-        };
+        let lines = |cell: GridCell| self.cell_lines(cell, scenario, chosen);
         let columns: Vec<usize> = (0..grid.writes.len()).collect();
         let cells: Vec<Vec<Vec<String>>> = (0..grid.reads.len())
             .map(|read| {
@@ -120,7 +148,7 @@ impl ComparisonReport<'_> {
             .map(|text| text.chars().count())
             .max()
             .unwrap_or(0);
-        let mut out = wrap(&grid.name, 0, 2);
+        let mut out = String::new();
         for part in columns.chunks((WIDTH.saturating_sub(left) / (width + 2)).max(1)) {
             let mut add = |label: &str, cell: &dyn Fn(usize) -> String| {
                 let line = format!(
@@ -159,7 +187,7 @@ impl ComparisonReport<'_> {
         out
     }
 
-    /// All grids have one logarithmic scale of colours.
+    /// The bars of all grids have one logarithmic scale.
     pub(super) fn grids_of_page(&self, chosen: Option<usize>) -> Markup {
         let (grids, scenario) = (self.grids(), self.plan.scenarios[0]);
         let waits: Vec<f64> =
@@ -173,13 +201,21 @@ impl ComparisonReport<'_> {
                 grid.borders(read, write),
                 chosen == Some(cell.row),
             );
-            let Figures { medians, spread, stale, failures, troubles } = self.figures_of(point);
+            let Figures { medians, spread, stale, failures, troubles, .. } = self.figures_of(point);
+            let row = self.row(point);
+            let is_violated =
+                self.standing(&self.results.of(cell.row, scenario)) == Standing::Violated;
+            let tone = match (row.is_strong(row.guarantee(scenario)) && !is_violated, failures) {
+                (false, _) => "bad",
+                (true, 0) => "open",
+                (true, _) => "good",
+            };
             let heat = point
                 .wait()
                 .filter(|_| medians.is_some())
                 .map_or(0.0, |wait| libm::log(wait.max(least) / least) / libm::log(range));
             html! {
-                td.above[above].left[left].best[is_chosen] style=(format!("--heat:{heat:.3}")) {
+                td.(tone).above[above].left[left].best[is_chosen] style=(format!("--heat:{heat:.3}")) {
                     @if let Some(medians) = medians {
                         @for ((name, median), spread) in ["read", "write"].into_iter().zip(medians).zip(spread) {
                             div { (name) " " b { (median) } " " (spread) }
@@ -205,7 +241,7 @@ impl ComparisonReport<'_> {
                         } }
                     }
                 }
-                p.note { "Each cell has the median latencies in ms, the share of stale reads, and the number of failed nodes that it survives. Redder is slower. R + W > N below the blue line." }
+                p.note { "Each cell has the median latencies in ms, the share of stale reads, and the number of failed nodes that it survives. In a red cell, reads can miss acknowledged writes. A green cell is safe, and a yellow one is safe but stops at the first failure. A longer bar is slower. R + W > N below the blue line." }
             }
         }
     }

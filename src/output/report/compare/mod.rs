@@ -26,7 +26,7 @@ use quorate_runs::campaigns::compare::verdict::{Compared, rate};
 use quorate_runs::campaigns::statistics::Estimate;
 
 pub use hdr::{HDR_HEADER, hdr_lines};
-pub use page::Answer;
+pub use page::PageHead;
 
 /// Writes a comparison in each format.
 #[derive(Debug, Clone, Copy)]

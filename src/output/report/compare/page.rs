@@ -1,14 +1,15 @@
 //! A comparison as a self-contained page without scripts: the recommendation, and then charts and all figures for each
 //! condition.
 
+use crate::view;
 use maud::{Markup, html};
 use quorate_harness::promise::Condition;
 use quorate_knowledge::guarantee::Missed;
-use quorate_runs::campaigns::compare::verdict::{Provenance, Regressions, row_name};
+use quorate_runs::answer::{Answer, Content};
+use quorate_runs::campaigns::compare::verdict::{Provenance, row_name};
 use quorate_runs::campaigns::compare::{ClientStats, Point, Scenario};
 use quorate_runs::campaigns::recommend::{Candidate, Ranked};
 use quorate_runs::campaigns::statistics::Estimate;
-use quorate_runs::judge::Mark;
 
 use super::chart::inked;
 use super::choice::ChoiceReport;
@@ -16,7 +17,7 @@ use super::heat::{LEGEND, METRICS};
 use super::names::troubles;
 use super::overview::Loss;
 use super::risks::{LOSS_COLUMNS, Losses};
-use super::{ComparisonReport, gate, margin, millis_in_table, percent_in_table, rate, shown};
+use super::{ComparisonReport, margin, millis_in_table, percent_in_table, rate, shown};
 use crate::report::chart::dark_style;
 use crate::report::chart::svg::{Picture, path};
 use crate::report::{Head, STYLE};
@@ -25,17 +26,15 @@ const OWN_STYLE: &str = concat!(include_str!("page.css"), include_str!("heat.css
 
 /// The top of a page.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct PageHead {
     title: String,
-    /// The headline, unless that is the title.
-    verdict: Markup,
     body: Markup,
     /// The row that is marked in the charts.
     chosen: Option<usize>,
     losses: Vec<Loss>,
 }
 
-impl Answer {
+impl PageHead {
     /// From a text for the terminal: a headline, an empty line, and entries whose labels stand in a margin.
     pub fn of_text(text: &str, chosen: Option<usize>) -> Self {
         let (title, rest) = text.split_once("\n\n").unwrap_or((text, ""));
@@ -47,13 +46,18 @@ impl Answer {
             }
         }
         let title = title.split_whitespace().collect::<Vec<_>>().join(" ");
-        Self {
-            title,
-            verdict: Markup::default(),
-            body: definitions(&entries),
-            chosen,
-            losses: Vec::new(),
-        }
+        Self { title, body: definitions(&entries), chosen, losses: Vec::new() }
+    }
+
+    /// The head of a page is the answer, whose grids the page draws by itself.
+    pub fn of(answer: &Answer, chosen: Option<usize>) -> Self {
+        let is_drawn = |content: &Content| match content {
+            Content::Grid { .. } => true,
+            Content::Paragraph { text } => text.contains('◀'),
+            _ => false,
+        };
+        let body = view::markup(&answer.facts.such(&|fact| !is_drawn(&fact.content)));
+        Self { title: answer.first_line(), body, chosen, losses: Vec::new() }
     }
 
     /// The same with the reason why each other candidate of a recommendation lost.
@@ -113,32 +117,15 @@ fn lost_writes(Losses { about, rows }: &Losses) -> Markup {
     }
 }
 
-fn gate(regressions: &Regressions) -> Markup {
-    html! {
-        h2 { "Gate" }
-        p.answer { (regressions.summary()) }
-        div.wide {
-            table {
-                thead { tr { @for column in gate::COLUMNS { th { (column) } } } }
-                @for point in &regressions.points {
-                    tr { th colspan="7" { (gate::title(point)) } }
-                    @for row in gate::rows(point) { tr class=[(row[6] == "FAILED").then_some("failed")] { @for cell in &row { td { (cell) } } } }
-                }
-            }
-        }
-        p.note { (gate::remarks(regressions).join(" ")) }
-    }
-}
-
 impl ComparisonReport<'_> {
     /// `answer` replaces the headline and the recommendation.
-    pub fn page(&self, answer: Option<Answer>) -> String {
-        let Answer { title, verdict, body, chosen, losses } =
-            answer.unwrap_or_else(|| self.answer());
+    pub fn page(&self, answer: Option<PageHead>) -> String {
+        let PageHead { title, body, chosen, losses } =
+            answer.unwrap_or_else(|| self.head(&self.answer(&self.plan.scenarios[..1])));
         let first = self.plan.scenarios[0];
         let body = html! {
             main {
-                header { h1 { (title) } (verdict) p.source { (self.source()) } p.note { (first.name()) ": " (self.condition(first)) }
+                header { h1 { (title) } p.source { (self.source()) } p.note { (first.name()) ": " (self.condition(first)) }
                     @let (grids, chart) = (self.grids_of_page(chosen), self.main_chart(first, chosen, &losses));
                     @if grids.0.is_empty() { (chart) (body) } @else { (grids) (body) (chart) }
                 }
@@ -153,30 +140,11 @@ impl ComparisonReport<'_> {
         Head { title: "Quorate: comparison", style: &style, policy: None }.page(&body)
     }
 
-    fn answer(&self) -> Answer {
-        let (headline, chosen) = (self.headline(), self.choice().row());
-        let tone = match headline.mark {
-            Mark::Holds => "verdict good",
-            Mark::Violated => "verdict bad",
-            Mark::Inconclusive => "verdict open",
-        };
-        let is_choice = headline.exit_code() == 0 && self.regressions.is_none() && chosen.is_some();
-        let title =
-            if is_choice { &headline.text } else { "Latency and consistency by configuration" };
-        let verdict = html! { @if !is_choice { p class=(tone) { (headline.to_string()) } } };
-        let body = html! {
-            (definitions(&self.summary()))
-            @if let Some((name, entries)) = self.grounds() {
-                @for (label, texts) in &entries {
-                    p.note { (name) ", " (label) ":" }
-                    ul.note { @for text in texts { li { (text) } } }
-                }
-            }
-            @if let Some(regressions) = self.regressions { (gate(regressions)) }
-        };
+    /// The head of the page for an answer of this comparison.
+    pub fn head(&self, answer: &Answer) -> PageHead {
         let choice = ChoiceReport(self.choice());
         let losses = (0..self.plan.rows.len()).filter_map(|row| Some((row, choice.lost(row)?)));
-        Answer { title: title.to_owned(), verdict, body, chosen, losses: losses.collect() }
+        PageHead { losses: losses.collect(), ..PageHead::of(answer, choice.row()) }
     }
 
     fn source(&self) -> &'static str {
@@ -369,7 +337,7 @@ mod tests {
                 missed,
             }
         });
-        let answer = Answer::of_text("", Some(ranked[0].candidate)).with_losses(&ranked, &all);
+        let answer = PageHead::of_text("", Some(ranked[0].candidate)).with_losses(&ranked, &all);
         let reasons: Vec<&str> = answer.losses.iter().map(|(_, why)| why.as_str()).collect();
         let expected = [
             "it is only linearizable with perfect clocks",

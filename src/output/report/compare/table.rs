@@ -11,11 +11,9 @@ use quorate_runs::campaigns::statistics::Estimate;
 
 use super::choice::ChoiceReport;
 use super::names::troubles;
-use super::risks::{LOSS_COLUMNS, Losses};
-use super::{
-    ComparisonReport, gate, margin, millis_in_table, percent_in_table, percentile, rate, shown,
-};
-use crate::report::{counted, entry, entry_at, items, wrap};
+use super::{ComparisonReport, margin, millis_in_table, percent_in_table, percentile, rate, shown};
+use crate::report::{counted, entry, entry_at, wrap};
+use crate::view::{Extent, terminal};
 
 /// The width of the first column, and of the whole table.
 const NAME: usize = 20;
@@ -24,33 +22,16 @@ const WIDTH: usize = 80;
 const REMARK: usize = 6;
 
 impl ComparisonReport<'_> {
-    /// The headline, the recommendation and the method.
-    pub(super) fn head(&self) -> String {
-        let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
-        for (label, text) in self.summary().into_iter().chain(self.facts()) {
-            entry(&mut out, label, &text);
-        }
-        out
+    /// The whole answer as text.
+    pub fn table(&self) -> String {
+        terminal(&self.answer(&self.plan.scenarios), Extent::All)
     }
 
-    /// All of it, with a table for each condition.
-    pub fn table(&self) -> String {
-        let mut out = self.head();
+    /// All figures, with a table for each condition.
+    pub(super) fn in_full(&self) -> String {
+        let mut out = String::new();
         for scenario in &self.plan.scenarios {
             out += &self.section(*scenario);
-        }
-        if let Some(Losses { about, rows }) = self.losses() {
-            out += &format!("\n{}", wrap(&format!("lost writes: {about}"), 0, 2));
-            let columns =
-                |[all, restarted, disk]: [&str; 3]| [format!("{all:>16}{restarted:>22}{disk:>22}")];
-            out += &line("", &columns(LOSS_COLUMNS), &[""]);
-            for (name, counts) in &rows {
-                out += &line(
-                    &format!("  {name}"),
-                    &columns(counts.each_ref().map(String::as_str)),
-                    &[""],
-                );
-            }
         }
         let tight = if self.results.is_tight { "" } else { " More --rounds make them narrower." };
         let notes = format!("The ranges after ± are 95 % confidence intervals.{tight}");
@@ -72,19 +53,6 @@ impl ComparisonReport<'_> {
             entry_at(&mut out, REMARK + 1, sign, meaning);
         }
         out.extend(self.visibility_note().map(|note| wrap(&note, 0, 2)));
-        out + &self.foot()
-    }
-
-    /// The gate, and what the guarantee rests on.
-    pub(super) fn foot(&self) -> String {
-        let mut out = String::new();
-        out.extend(self.regressions.map(|regressions| format!("\n{}", gate::text(regressions))));
-        if let Some((name, entries)) = self.grounds() {
-            out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
-            for (label, texts) in entries {
-                items(&mut out, label, &texts);
-            }
-        }
         out
     }
 
@@ -179,7 +147,7 @@ impl ComparisonReport<'_> {
     }
 
     /// The highest rates and the ties of a condition.
-    pub(super) fn below(&self, scenario: Scenario) -> String {
+    fn below(&self, scenario: Scenario) -> String {
         let mut out = String::new();
         if let Some((heading, capacities)) = self.capacities(scenario) {
             let _ = writeln!(out, "{heading}:");

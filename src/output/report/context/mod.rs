@@ -23,6 +23,7 @@ use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_nodes::live::{
     Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG, NEMESIS,
 };
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::judge::Mark;
 use quorate_runs::support::fit::fit;
 use quorate_runs::trace::{NONE, Trace};
@@ -31,7 +32,6 @@ use quorate_runs::verdict::VerdictFile;
 use self::select::{Frequencies, Selection};
 use super::html::place_of_key;
 use super::spacetime::{letter, of_logged_messages};
-use super::text::{entry, wrap};
 
 /// Only so many counterexamples have a context, since each has hundreds of lines.
 const CONTEXTS_MAX: usize = 5;
@@ -133,23 +133,37 @@ impl Contexts {
         Self { all, links: links(dir, base), nodes }
     }
 
-    /// The first counterexample with its nodes, leaders and faults, for the terminal; empty if there is none.
-    pub fn text(&self) -> String {
-        const OPERATIONS_MAX: usize = 6;
-        let Some(context) = self.all.first().filter(|it| it.violation == Some(0)) else {
-            return String::new();
-        };
-        let mut out = format!("\n{}", wrap("In the cluster at those moments:", 0, 0));
-        for op in context.operations.iter().take(OPERATIONS_MAX) {
+    fn of_first_violation(&self) -> Option<&Context> {
+        self.all.first().filter(|context| context.violation == Some(0))
+    }
+
+    /// The faults during the operations of the first counterexample, as a sentence; `None` if there is no such context.
+    pub(super) fn faults_in_force(&self) -> Option<String> {
+        let context = self.of_first_violation()?;
+        // The last operation is the one that has seen the anomaly.
+        let mut latest_first = context.operations.iter().rev();
+        let found = latest_first.find_map(|op| Some((op, context.faults_during(op)?)));
+        Some(match found {
+            Some((op, faults)) => {
+                let operation = op.text.replace(" → ", " of ").replacen("write ", "write of ", 1);
+                format!("The {operation} went to {} during this fault: {faults}.", op.node)
+            }
+            None => "No fault was in force during these operations.".to_owned(),
+        })
+    }
+
+    /// The first counterexample with its nodes, leaders and faults.
+    pub(super) fn moments(&self) -> Facts {
+        let mut facts = Facts::default();
+        let Some(context) = self.of_first_violation() else { return facts };
+        facts.heading(Rank::Background, "In the cluster at those moments:");
+        for op in &context.operations {
             let mut text = format!("{} on {}", op.text, op.node);
             text.extend(context.leaders_during(op).map(|leaders| format!(". Leader: {leaders}")));
-            text += &format!(
-                ". Faults: {}.",
-                context.faults_during(op).unwrap_or_else(|| "none".to_owned())
-            );
-            entry(&mut out, &format!("  {}", seconds(op.from)), &text);
+            let faults = context.faults_during(op).unwrap_or_else(|| "none".to_owned());
+            facts.entry(Rank::Background, &seconds(op.from), &format!("{text}. Faults: {faults}."));
         }
-        out
+        facts
     }
 }
 
@@ -235,8 +249,8 @@ impl Context {
     }
 }
 
-/// The last events of the nemesis in the run in this directory, for the terminal. They often explain a crash.
-pub fn last_faults(dir: &Path) -> String {
+/// The last events of the nemesis in the run in this directory. They often explain a crash.
+pub fn last_faults(dir: &Path) -> Vec<String> {
     const SHOWN: usize = 4;
     let mut last = VecDeque::new();
     each_line(dir, |line| {
@@ -245,11 +259,7 @@ pub fn last_faults(dir: &Path) -> String {
             last.drain(..last.len().saturating_sub(SHOWN));
         }
     });
-    let mut out = String::new();
-    for (place, text) in last.iter().enumerate() {
-        entry(&mut out, if place == 0 { "last faults" } else { "" }, text);
-    }
-    out
+    last.into()
 }
 
 /// Adds the leaders, the lines and the diagrams. The files are read twice, and never kept in memory.

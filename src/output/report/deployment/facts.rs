@@ -2,10 +2,10 @@
 
 use quorate_knowledge::explain::{Fact, Group};
 use quorate_knowledge::topology::{Node, Origin};
+use quorate_runs::answer::{Facts, Rank};
 use serde_json::{Value, json};
 
 use super::Explained;
-use super::blocks::Block;
 
 /// Facts in a line. Neighbours with the same origin name it once.
 fn line(facts: &[Fact]) -> String {
@@ -33,11 +33,12 @@ impl Explained<'_> {
     }
 
     /// Where the facts come from; nothing unless details are asked for.
-    pub(super) fn origins(&self) -> Vec<Block> {
+    pub(super) fn origins(&self) -> Facts {
+        let mut origins = Facts::default();
         if !self.is_detailed {
-            return Vec::new();
+            return origins;
         }
-        let mut blocks = vec![Block::Heading("Where the facts come from".to_owned())];
+        origins.heading(Rank::Background, "Where the facts come from");
         let nodes = self.deployment.topology.nodes.iter().map(|node| {
             let mut facts = Fact::of_node(node);
             // A node that nothing is said about is up, which would fill every line.
@@ -49,12 +50,12 @@ impl Explained<'_> {
         let is_assumed = |node: &Node| !node.is_down && node.origins.state == Origin::Assumed;
         let note = self.deployment.topology.nodes.iter().any(is_assumed);
         let note = note.then(|| "Nodes without a state are assumed to be up.".to_owned());
-        blocks.push(Block::entry("nodes", nodes.chain(note)));
+        nodes.chain(note).for_each(|text| origins.entry(Rank::Background, "nodes", &text));
         for group in &self.review.groups {
             let name = group.datasets.first().map_or(String::new(), |name| format!("{name}: "));
-            blocks.push(Block::entry("settings", [name + &line(&self.facts_of(group))]));
+            origins.entry(Rank::Background, "settings", &(name + &line(&self.facts_of(group))));
         }
-        blocks
+        origins
     }
 
     /// The same as JSON; `null` unless details are asked for.

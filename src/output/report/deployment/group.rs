@@ -1,30 +1,32 @@
 //! What holds for a group of datasets.
 
-use quorate_knowledge::databases::settings::{Assumption, System, is_assumption};
-use quorate_knowledge::explain::{Group, Guarantee, Requirement, Within, operations};
-use quorate_knowledge::topology::{Clients, Domain, Service, Tolerance, some_of};
+use quorate_harness::promise::Condition;
+use quorate_harness::support::wording::{counted, sentence};
+use quorate_knowledge::databases::settings::{Assumption, STYLE, Style, System, is_assumption};
+use quorate_knowledge::explain::{Group, Guarantee, Requirement, Severity, Within};
+use quorate_knowledge::topology::some_of;
+use quorate_runs::answer::{ASSUMES, Facts, Rank, WARNING};
 
-use super::{Block, Explained};
-use crate::report::quorum::availability;
+use super::Explained;
+use super::survival::{ROWS, overview};
 use crate::report::text::guarantee;
-use crate::report::{Rank, counted};
 
-/// More zones than this are only listed with all details.
-const ZONES_LISTED: usize = 5;
+const STYLES: &str = "In an atomic store, a read writes its value back to W replicas, and a write first asks R replicas for the \
+                      latest version. A last-write-wins store does neither.";
 
-pub(super) fn assumes(assumptions: &[Assumption]) -> Block {
-    let all: Vec<String> = assumptions.iter().map(ToString::to_string).collect();
-    Block::Caveats("assumes", all)
+pub(in crate::report) fn assumptions(facts: &mut Facts, rank: Rank, all: &[Assumption]) {
+    facts.sentences(rank, ASSUMES, &all.iter().map(ToString::to_string).collect::<Vec<_>>());
 }
 
 /// A group in one entry.
-pub(super) fn in_short(group: &Group) -> Block {
+pub(super) fn in_short(group: &Group) -> String {
     let (reads, writes) = group.answer.tolerance.survived();
-    let survives = || format!("survives any {}", counted(reads.min(writes) as u64, "failed node"));
-    let worst = group.weaknesses.first().map_or_else(survives, |weakness| weakness.text.clone());
+    let survives = format!("survives any {}", counted(reads.min(writes) as u64, "failed node"));
+    let weaknesses: Vec<&str> = group.weaknesses.iter().map(|weakness| &*weakness.text).collect();
     let names =
         if group.datasets.is_empty() { "default".to_owned() } else { some_of(&group.datasets) };
-    Block::entry("dataset", [format!("{names}: {}: {worst}", group.answer.guarantee.title)])
+    let state = if weaknesses.is_empty() { survives } else { weaknesses.join("; ") };
+    format!("{names}: {}: {state}", group.answer.guarantee.title)
 }
 
 /// Regions that only find their own writes share a line.
@@ -60,14 +62,11 @@ impl Explained<'_> {
         missed.peek().is_some() && missed.all(|unmet| unmet.requirement != Requirement::Consistency)
     }
 
-    pub(super) fn group(&self, group: &Group) -> Vec<Block> {
-        let (Guarantee { title, promise, assumptions, remarks, .. }, tolerance) =
-            (&group.answer.guarantee, &group.answer.tolerance);
-        let topology = &self.deployment.topology;
-        let system = System::named(&self.deployment.system);
-        let (nodes, replicas) =
-            (topology.nodes.len(), group.answer.guarantee.config.replicas.total());
-        let on = if nodes == usize::from(replicas) {
+    /// Its datasets, its settings and its nodes.
+    pub(super) fn subject(&self, group: &Group) -> String {
+        let Guarantee { title, config, .. } = &group.answer.guarantee;
+        let nodes = self.deployment.topology.nodes.len();
+        let on = if nodes == usize::from(config.replicas.total()) {
             String::new()
         } else {
             format!(", on {}", counted(nodes as u64, "node"))
@@ -77,174 +76,132 @@ impl Explained<'_> {
         } else {
             format!("{}: ", self.names(&group.datasets))
         };
-        // The answer for several regions only fits a screen without the reasoning.
-        let is_long = self.is_detailed || topology.zones(Domain::Region).names.is_empty();
-        let guaranteed = guarantee(promise);
-        let reason =
-            Some(promise.reason.clone()).filter(|_| is_long && tolerance.clients.len() == 1);
-        let keeps = group.answer.guarantee.keeps_acknowledged.filter(|keeps| {
-            *keeps && promise.condition > quorate_harness::promise::Condition::WrittenValues
-        });
-        let remedies = &group.remedies;
-        let mut remedies: Vec<String> = remedies
+        let choice = config.choice().ok();
+        match choice.as_ref().and_then(|choice| choice.plain_store()) {
+            Some(store) if self.has_two_columns() => {
+                format!("N = {}, {}{on}", store.n, store.quorums())
+            }
+            Some(store) => format!("{datasets}{store}{on}"),
+            None => {
+                let levels = choice.map(|choice| choice.levels_in_words()).unwrap_or_default();
+                format!("{datasets}{title}{on}{levels}")
+            }
+        }
+    }
+
+    /// Whether both usual stores stand side by side, since the user has chosen none and asked for no verdict.
+    pub(super) fn has_two_columns(&self) -> bool {
+        self.conclusion.is_none()
+            && self.other_style.is_some()
+            && overview(&self.review.groups[0].answer).is_some()
+    }
+
+    /// The table that answers a question without requirements; `None` if it takes more than that.
+    fn table(&self, group: &Group) -> Option<Facts> {
+        let has_availability =
+            group.answer.tolerance.clients.iter().any(|own| own.availability.is_some());
+        let own =
+            overview(&group.answer).filter(|_| !has_availability || self.has_two_columns())?;
+        let mut facts = Facts::default();
+        let rows = ROWS.into_iter().map(str::to_owned).zip(own);
+        if let Some(other) = self.other_style.as_ref().filter(|_| self.has_two_columns()) {
+            let stores = Style::ALL.map(|style| format!("{} store", style.name()));
+            let mut all = vec![[&[self.subject(group)], &stores[..]].concat()];
+            all.extend(
+                rows.zip(overview(&other.answer)?)
+                    .map(|((name, own), other)| vec![name, own, other]),
+            );
+            facts.table(Rank::Decides, all);
+            let choice = format!("--{STYLE} {}", Style::LastWriteWins.name());
+            facts.paragraph(
+                Rank::Decides,
+                &format!("{STYLES} Commands assume an atomic store, unless you add {choice}."),
+            );
+        } else {
+            // The line with the guarantee says more about consistency.
+            let rows = rows.skip(1).map(|(name, cell)| vec![name, cell]);
+            facts.table(Rank::Decides, [vec![String::new(); 2]].into_iter().chain(rows).collect());
+        }
+        Some(facts)
+    }
+
+    /// `told` are the clauses that the headline and the requirements have.
+    pub(super) fn group(&self, group: &Group, told: &str) -> Facts {
+        let (Guarantee { promise, remarks, .. }, tolerance) =
+            (&group.answer.guarantee, &group.answer.tolerance);
+        let has_failed = self.verdict().is_some_and(|headline| headline.exit_code() == 1);
+        let (describes, qualifies) =
+            (Rank::Decides.only_if(self.conclusion.is_none()), Rank::Weakens.only_if(!has_failed));
+        let (mut facts, table) = (Facts::default(), self.table(group));
+        let has_table = table.is_some() && self.conclusion.is_none();
+        facts.append_at_most(describes, table.unwrap_or_default());
+        for weakness in &group.weaknesses {
+            let is_in_table =
+                has_table && matches!(weakness.severity, Severity::NodeStops | Severity::NodeLoses);
+            let is_new = !is_in_table && !told.contains(&weakness.text);
+            facts.entry(Rank::Weakens.only_if(is_new), WARNING, &sentence(&weakness.text));
+        }
+        let is_told = self.has_two_columns()
+            || has_failed && told.contains(&promise.because)
+            || self.is_refuted_by_sizes();
+        facts.entry(Rank::Decides.only_if(!is_told), "guaranteed", &guarantee(promise));
+        facts.entry(Rank::Background, "guaranteed", &promise.reason);
+        facts.entries(Rank::Decides, "within", &within(&group.answer.guarantee.within));
+        if group.answer.guarantee.keeps_acknowledged == Some(true)
+            && promise.condition > Condition::WrittenValues
+        {
+            facts.entry(Rank::Background, "failover", "acknowledged writes survive");
+        }
+        assumptions(&mut facts, qualifies, &group.answer.guarantee.assumptions);
+        let caveats = remarks.iter().filter(|remark| !is_assumption(remark));
+        caveats.for_each(|remark| facts.entry(qualifies, "caveats", remark));
+        facts.append(self.remedies(group));
+        let has_availability = tolerance.clients.iter().any(|own| own.availability.is_some());
+        let in_full = describes.only_if(!has_table);
+        facts.table(
+            if has_availability { Rank::Decides } else { in_full },
+            self.survival(tolerance),
+        );
+        facts.append(self.zones(tolerance, in_full));
+        facts.entries(Rank::Background, "upkeep", &group.answer.guarantee.upkeep);
+        if let Some(system) = System::named(&self.deployment.system) {
+            facts.entry(Rank::Background, "source", system.behaviour.source);
+        }
+        facts.entry(
+            Rank::Background,
+            "source",
+            &format!("for its kind of protocol: {}", promise.source),
+        );
+        facts
+    }
+
+    /// The next command has the best remedy, so these only matter by themselves where there may be none.
+    fn remedies(&self, group: &Group) -> Facts {
+        let (mut facts, promise) = (Facts::default(), &group.answer.guarantee.promise);
+        let is_missed = self
+            .answers
+            .unmet
+            .iter()
+            .flatten()
+            .flatten()
+            .any(|unmet| unmet.requirement == Requirement::Consistency);
+        let rank = Rank::Decides.only_if(
+            self.has_runbook && self.verdict().is_some_and(|headline| !headline.as_expected),
+        );
+        group
+            .remedies
             .changes
             .iter()
-            .map(|remedy| format!("{remedy}."))
-            // If another requirement is missed, it would read as if that had no remedy.
-            .chain(remedies.limit.clone().filter(|_| !self.misses_other_than_consistency()))
-            .collect();
-        if remedies.is_empty() && !promise.remedy.is_empty() {
-            remedies.push(promise.remedy.clone());
+            .for_each(|remedy| facts.entry(rank, "remedy", &format!("{remedy}.")));
+        // If another requirement is missed, it would read as if that had no remedy.
+        if let Some(limit) =
+            group.remedies.limit.as_ref().filter(|_| !self.misses_other_than_consistency())
+        {
+            facts.entry(Rank::Decides.only_if(is_missed), "remedy", limit);
         }
-        let caveats = remarks
-            .iter()
-            .filter(|remark| !is_assumption(remark))
-            .map(|remark| (*remark).to_owned());
-        let own = system.map(|system| system.behaviour.source.to_owned());
-        let sources =
-            own.into_iter().chain([format!("for its kind of protocol: {}", promise.source)]);
-        let levels = group
-            .answer
-            .guarantee
-            .config
-            .choice()
-            .map(|it| it.levels_in_words())
-            .unwrap_or_default();
-        let mut blocks = vec![
-            Block::Heading(format!("{datasets}{title}{on}{levels}")),
-            Block::entry("warning", group.weaknesses.iter().map(|weakness| weakness.text.clone())),
-            Block::entry("guaranteed", [guaranteed.clone()].into_iter().chain(reason))
-                .or_shorter(Rank::Background, Block::entry("guaranteed", [guaranteed])),
-            Block::entry("within", within(&group.answer.guarantee.within)),
-            Block::entry("failover", keeps.map(|_| "acknowledged writes survive".to_owned())),
-            assumes(assumptions),
-            Block::List(
-                "upkeep",
-                if self.is_detailed { group.answer.guarantee.upkeep.clone() } else { Vec::new() },
-            ),
-            Block::List("remedy", remedies.clone())
-                .or_shorter(Rank::Helpful, Block::entry("remedy", remedies.into_iter().take(1))),
-            Block::entry("caveats", caveats).optional(Rank::Important),
-            Block::entry("source", sources.filter(|_| self.is_detailed)),
-            Block::Table(self.survival(tolerance)),
-        ];
-        blocks.extend(self.zones(tolerance));
-        blocks
-    }
-
-    /// How many nodes, racks and regions may fail, with a smallest set that is too much.
-    fn survival(&self, tolerance: &Tolerance) -> Vec<Vec<String>> {
-        let mut rows = vec![
-            ["", "reads", "writes", "fewest failures that stop them"].map(str::to_owned).to_vec(),
-        ];
-        for clients in &tolerance.clients {
-            let Clients { region, reads, writes, .. } = clients;
-            let name = |name: &str| {
-                if region.is_empty() { name.to_owned() } else { format!("{region}: {name}") }
-            };
-            // The table of regions says more about the clients of each.
-            for domain in Domain::ALL
-                .into_iter()
-                .filter(|domain| region.is_empty() || *domain != Domain::Region)
-            {
-                let (Some(of_reads), Some(of_writes)) =
-                    (reads.smallest(domain), writes.smallest(domain))
-                else {
-                    continue;
-                };
-                let count = |set: &[String]| {
-                    set.len().checked_sub(1).map_or("fail".to_owned(), |count| count.to_string())
-                };
-                let sets = [("reads", of_reads), ("writes", of_writes)]
-                    .into_iter()
-                    .filter(|(_, set)| !set.is_empty());
-                let sets: Vec<String> =
-                    sets.map(|(what, set)| format!("{what}: {}", self.names(set))).collect();
-                let sets = if of_reads == of_writes && !sets.is_empty() {
-                    self.names(of_reads)
-                } else {
-                    sets.join("; ")
-                };
-                let label = if domain == Domain::Node {
-                    "failures".to_owned()
-                } else {
-                    format!("lost {}s", domain.name())
-                };
-                rows.push(vec![
-                    name(&format!("{label} survived")),
-                    count(of_reads),
-                    count(of_writes),
-                    sets,
-                ]);
-            }
-            if let Some((reads, writes)) = clients.availability {
-                let percent = |share: f64| availability((1.0 - share).max(0.0));
-                rows.push(vec![
-                    name("availability"),
-                    percent(reads),
-                    percent(writes),
-                    String::new(),
-                ]);
-            }
+        if facts.is_empty() {
+            facts.entry(rank, "remedy", &promise.remedy);
         }
-        rows
-    }
-
-    /// What loses data, and what the loss of each zone, or a partition around it, leaves.
-    fn zones(&self, tolerance: &Tolerance) -> Vec<Block> {
-        let smallest = |domain: Domain| {
-            let set = tolerance
-                .clients
-                .iter()
-                .filter_map(|clients| clients.data.smallest(domain))
-                .min_by_key(|set| set.len())?;
-            Some(format!(
-                "{} (such as {})",
-                counted(set.len() as u64, domain.name()),
-                self.names(set)
-            ))
-        };
-        let sets: Vec<String> = Domain::ALL.into_iter().filter_map(smallest).collect();
-        let loss = (!sets.is_empty()).then(|| {
-            format!("Losing the disks of {} can lose an acknowledged write.", sets.join(" or of "))
-        });
-        let now = tolerance.now();
-        let serves = |service: Service| {
-            operations(service.reads, service.writes).unwrap_or("nothing").to_owned()
-        };
-        let table = |domain: Domain| {
-            let zones = tolerance.zones.iter().filter(|zone| zone.domain == domain);
-            let mut services = zones.clone().flat_map(|zone| [zone.without, zone.alone]);
-            if !self.is_detailed
-                && zones.clone().count() > 2
-                && services.all(|it| it.reads && it.writes)
-            {
-                let text =
-                    format!("Each {} serves reads and writes without the others.", domain.name());
-                return Some(Block::entry("partitions", [text]));
-            }
-            let rows =
-                zones.map(|zone| vec![zone.name.clone(), serves(zone.without), serves(zone.alone)]);
-            let header =
-                [domain.name(), "if it fails, the rest serves", "if it is cut off, it serves"]
-                    .map(str::to_owned)
-                    .to_vec();
-            let rows: Vec<Vec<String>> = [header].into_iter().chain(rows).collect();
-            (rows.len() > 2 && (self.is_detailed || rows.len() <= ZONES_LISTED + 1)).then(|| {
-                Block::Table(rows).optional(if domain == Domain::Region {
-                    Rank::Important
-                } else {
-                    Rank::Helpful
-                })
-            })
-        };
-        let tables = [Domain::Region, Domain::Rack]
-            .into_iter()
-            .filter(|_| now.reads || now.writes)
-            .filter_map(table);
-        tables
-            .take(if self.is_detailed { 2 } else { 1 })
-            .chain([Block::entry("data loss", loss)])
-            .collect()
+        facts
     }
 }

@@ -1,30 +1,37 @@
-//! What holds for a deployment, as text, Markdown and JSON.
+//! What holds for a deployment, as an answer and as JSON.
 
-mod blocks;
 mod facts;
 mod group;
 mod json;
 mod plans;
 mod settings;
 mod steps;
+mod survival;
 
 use quorate_harness::promise::Condition;
-use quorate_harness::support::wording::capitalised;
+use quorate_harness::support::wording::{capitalised, sentence};
 use quorate_knowledge::cluster::{Deployment, Unknown};
-use quorate_knowledge::databases::settings::Assumption;
-use quorate_knowledge::explain::{Answers, Conclusion, Outcome, Review, operations};
+use quorate_knowledge::databases::settings::{PlainStore, STYLE, Style};
+use quorate_knowledge::explain::{Answers, Conclusion, Outcome, Requirement, Review, operations};
 use quorate_knowledge::topology::some_of;
+use quorate_runs::answer::{Answer, Facts, Lead, Rank, WARNING};
 use quorate_runs::judge::Headline;
 use quorate_runs::judge::gate::{self, assuming};
 
-use super::layout::first_in_one_line;
-use super::{Rank, Required, Screen, counted};
-use blocks::Block;
+use super::{Required, counted};
 
-pub use steps::steps_text;
+pub(super) use group::assumptions;
+pub use steps::steps_facts;
 
-/// So many groups of datasets are described in full, unless all details are asked for.
-const GROUPS_IN_FULL: usize = 1;
+/// The same question for a last-write-wins store, for a user who has given only N, R and W.
+#[derive(Debug, Clone)]
+pub struct OtherStyle {
+    pub answer: quorate_knowledge::explain::Answer,
+    /// `None` if nothing was asked that may be answered with no.
+    pub outcome: Option<Outcome>,
+    /// The requirements that it misses, as clauses.
+    pub misses: Vec<String>,
+}
 
 /// The answers to a user's questions about a deployment.
 #[derive(Debug, Clone)]
@@ -39,19 +46,71 @@ pub struct Explained<'a> {
     /// `None` if nothing was asked that may be answered with no.
     pub conclusion: Option<Conclusion>,
     pub has_runbook: bool,
-    /// Whether to leave nothing out.
+    /// Whether faults are assumed that can end a guarantee, such as clock skew.
+    pub has_hazards: bool,
+    pub other_style: Option<OtherStyle>,
+    /// Whether lists have all of their names, and each group of datasets is described in full.
     pub is_detailed: bool,
-}
-
-/// Assumptions as an entry of a text; empty if there are none.
-pub(crate) fn assumed(assumptions: &[Assumption]) -> String {
-    blocks::text(&[group::assumes(assumptions)])
 }
 
 impl Explained<'_> {
     /// The result, if something was asked that may be answered with no.
     pub fn verdict(&self) -> Option<Headline> {
-        self.conclusion.as_ref().map(gate::headline)
+        let conclusion = self.conclusion.as_ref()?;
+        let headline = gate::headline(conclusion);
+        let Some((required, why)) = self.weak_consistency() else { return Some(headline) };
+        let text = format!("Not {}: {why}{}", required.adjective(), assuming(conclusion.assumed()));
+        Some(Headline { text, ..headline })
+    }
+
+    /// The required consistency and why it is missed, if the settings of the only dataset are too weak for it.
+    fn weak_consistency(&self) -> Option<(Condition, String)> {
+        let ([group], Outcome::Failed(_)) =
+            (&self.review.groups[..], self.conclusion.as_ref()?.outcome())
+        else {
+            return None;
+        };
+        let (required, promise) =
+            (self.required.as_ref()?.condition()?, &group.answer.guarantee.promise);
+        let is_missed = self
+            .answers
+            .unmet
+            .iter()
+            .flatten()
+            .flatten()
+            .any(|unmet| unmet.requirement == Requirement::Consistency);
+        let is_plain = !self.has_runbook
+            && self.answers.change.is_none()
+            && self.review.problems().next().is_none();
+        if !is_missed
+            || !is_plain
+            || !self.review.now().is_whole()
+            || promise.condition.implies(required)
+        {
+            return None;
+        }
+        Some((required, self.too_small().unwrap_or_else(|| promise.because.to_string())))
+    }
+
+    fn plain_store(&self) -> Option<PlainStore> {
+        self.review.groups[0].answer.guarantee.config.choice().ok()?.plain_store()
+    }
+
+    /// A plain store whose guarantee follows from the sizes of its quorums.
+    fn strict_store(&self) -> Option<PlainStore> {
+        self.plain_store()
+            .filter(|store| !store.is_sloppy() && !self.has_runbook && !self.has_hazards)
+    }
+
+    /// The clause that the quorums of a plain store need not overlap, if so.
+    fn too_small(&self) -> Option<String> {
+        let PlainStore { n, r, w, .. } = self.strict_store()?;
+        (r + w <= n).then(|| format!("R + W = {} is not greater than N = {n}", r + w))
+    }
+
+    /// Whether the verdict already says that the quorums are too small.
+    fn is_refuted_by_sizes(&self) -> bool {
+        self.weak_consistency().is_some() && self.too_small().is_some()
     }
 
     /// What the input leaves open, and may make the answer wrong.
@@ -76,6 +135,18 @@ impl Explained<'_> {
             return verdict.to_string();
         }
         let groups = &self.review.groups;
+        let is_sound = self.review.now().is_whole()
+            && self.review.problems().next().is_none()
+            && self.assumed().is_empty();
+        if is_sound && self.strict_store().is_some() {
+            return match self.too_small() {
+                Some(sizes) => format!("{sizes}, so a read can miss an acknowledged write"),
+                None => {
+                    "R + W > N, so every read asks a replica that has the last acknowledged write"
+                        .to_owned()
+                }
+            };
+        }
         let weakest = groups
             .iter()
             .filter(|group| !group.is_only_needed)
@@ -126,12 +197,13 @@ impl Explained<'_> {
     }
 
     /// What works with the nodes that are down, and what may still be stopped.
-    fn state(&self) -> Vec<Block> {
+    fn state(&self) -> Facts {
+        let mut facts = Facts::default();
         let nodes = self.deployment.topology.nodes.iter();
         let down: Vec<&str> =
             nodes.filter(|node| node.is_down).map(|node| node.name.as_str()).collect();
         if down.is_empty() {
-            return Vec::new();
+            return facts;
         }
         let ([may, must_not], now) = (self.stoppable(), self.review.now());
         let works = operations(now.reads, now.writes).map(|what| format!("{what} work"));
@@ -143,95 +215,115 @@ impl Explained<'_> {
             (_, []) => "any one node".to_owned(),
             _ => format!("one of {}; not {}", self.names(&may), self.names(&must_not)),
         };
-        let down = [format!("{}: {service}", self.names(&down))];
-        vec![Block::entry("down", down), Block::entry("may stop", [may])]
+        facts.entry(Rank::Decides, "down", &format!("{}: {service}", self.names(&down)));
+        facts.entry(Rank::Decides, "may stop", &may);
+        facts
     }
 
-    /// A line with a mark for each requirement.
-    pub(super) fn requirements(&self) -> Vec<String> {
-        let (Some(required), Some(conclusion)) = (&self.required, &self.conclusion) else {
-            return Vec::new();
-        };
-        let marks = gate::Marks::of(conclusion, self.review, &self.answers);
-        required.lines(&|kind| marks.get(kind))
-    }
-
-    /// Why requirements are missed, if the headline cannot say all of it.
-    fn missed(&self) -> Option<Block> {
-        const MISSES_MAX: usize = 8;
-        let mut misses = self.answers.misses(self.review);
-        if misses.len() <= 1 {
-            return None;
+    /// Why each requirement is missed, as clauses.
+    fn reasons(&self) -> Vec<(Requirement, String)> {
+        let mut all = Vec::new();
+        for (group, unmet) in self.review.groups.iter().zip(self.answers.unmet.iter().flatten()) {
+            all.extend(unmet.iter().map(|unmet| (unmet.requirement, group.about(&unmet.why))));
         }
-        if !self.is_detailed && misses.len() > MISSES_MAX {
-            let more = misses.split_off(MISSES_MAX).len();
-            misses.push(format!("and {more} more"));
-        }
-        // The headline has the first reason, unless it is about a runbook.
-        let others = Block::entry("also missed", misses[1..].to_vec());
-        let all = Block::entry("missed", misses);
-        Some(if self.has_runbook { all } else { all.or_shorter(Rank::Detail, others) })
-    }
-
-    fn blocks(&self) -> Vec<Block> {
-        let mut blocks = vec![Block::entry("required", self.requirements())];
-        blocks.extend(self.missed());
-        blocks.push(Block::List("fix", self.fixes.clone()));
-        blocks.push(Block::entry(
-            "invalid",
-            self.review.problems().filter(|_| self.required.is_none()),
-        ));
-        let line = |start: &'static str| {
-            move |one: Unknown| format!("{start} {}; {}", one.assumed, one.remedy)
-        };
-        blocks.push(Block::entry("unknown", self.unknown().into_iter().map(line("whether"))));
-        blocks.push(Block::entry("assumed", self.assumed().into_iter().map(line("that"))));
-        blocks.extend(self.state().into_iter().chain(self.restart()).chain(self.change()));
-        if self.answers.change.is_none() {
-            let groups = &self.review.groups;
-            let (full, others) =
-                groups.split_at(if self.is_detailed { groups.len() } else { GROUPS_IN_FULL });
-            blocks.extend(steps::table(&groups[0].answer.guarantee.steps, self.is_detailed));
-            blocks.extend(full.iter().flat_map(|group| self.group(group)));
-            blocks.extend(self.table_of_settings());
-            if !others.is_empty() {
-                blocks.push(Block::Heading(
-                    "Other datasets; --only NAME or --details shows more".to_owned(),
-                ));
-                blocks.extend(others.iter().map(group::in_short));
+        if let (true, Some(PlainStore { n, r, w, .. })) =
+            (self.is_refuted_by_sizes(), self.plain_store())
+        {
+            let names: Vec<&str> =
+                self.deployment.topology.nodes.iter().map(|node| &*node.name).collect();
+            for (requirement, why) in all.iter_mut().filter(|_| names.len() == usize::from(n)) {
+                let [written, read] =
+                    [&names[..w.into()], &names[usize::from(n - r)..]].map(|set| set.join(", "));
+                if *requirement == Requirement::Consistency {
+                    *why =
+                        format!("a write can reach {{{written}}}, and a later read ask {{{read}}}");
+                }
             }
         }
-        let notes = &self.review.notes;
-        let notes = Block::entry("notes", notes.clone())
-            .or_shorter(Rank::Important, Block::entry("notes", first_in_one_line(notes)));
-        blocks.extend([Block::Break, notes]);
-        blocks.extend(self.origins());
-        blocks
+        all
     }
 
-    pub fn text(&self) -> String {
-        self.screen().whole()
+    /// A mark for each requirement, with the reasons why it is missed.
+    fn requirements(&self) -> Facts {
+        let (Some(required), Some(conclusion)) = (&self.required, &self.conclusion) else {
+            return Facts::default();
+        };
+        let marks = gate::Marks::of(conclusion, self.review, &self.answers);
+        // One reason that the headline has is not repeated.
+        let mut reasons = self.reasons();
+        reasons.retain(|(_, why)| !self.headline().contains(why));
+        required.facts(&|kind| marks.get(kind), &reasons)
     }
 
-    pub fn screen(&self) -> Screen {
-        let mut screen = Screen::from(super::wrap(
-            &quorate_harness::support::escape::line(&self.headline()),
-            0,
-            2,
-        ));
-        screen.append(blocks::screen(&[vec![Block::Break], self.blocks()].concat()));
-        screen
+    /// How the verdict differs for a last-write-wins store.
+    fn verdict_of_other_style(&self) -> Option<String> {
+        let (own, other) = (self.conclusion.as_ref()?.outcome(), self.other_style.as_ref()?);
+        let option = format!("--{STYLE} {}", Style::LastWriteWins.name());
+        match (own, other.outcome.as_ref()?) {
+            (Outcome::Passed(_), Outcome::Failed(text)) => {
+                let why = other.misses.first().unwrap_or(text);
+                Some(format!(
+                    "A last-write-wins store would fail: {why}. If yours is one, add {option}."
+                ))
+            }
+            (Outcome::Failed(_), Outcome::Passed(_)) => {
+                Some(format!("A last-write-wins store would pass. If yours is one, add {option}."))
+            }
+            _ => None,
+        }
     }
 
-    /// The same for a page.
-    pub(super) fn markup(&self) -> maud::Markup {
-        blocks::markup(&self.blocks())
+    pub fn answer(&self) -> Answer {
+        let (mut facts, groups, headline) =
+            (Facts::default(), &self.review.groups, self.headline());
+        if !self.has_two_columns() && self.answers.change.is_none() {
+            facts.paragraph(Rank::Decides, &self.subject(&groups[0]));
+        }
+        facts.append(self.requirements());
+        facts.entry(Rank::Weakens, WARNING, &self.verdict_of_other_style().unwrap_or_default());
+        facts.entries(Rank::Decides, "fix", &self.fixes);
+        let problems = self.review.problems().filter(|problem| !headline.contains(problem));
+        facts.entries(Rank::Decides, "invalid", &problems.collect::<Vec<_>>());
+        for (label, start, all) in
+            [("unknown", "Whether", self.unknown()), ("assumed", "That", self.assumed())]
+        {
+            for Unknown { assumed, remedy, .. } in all {
+                facts.entry(Rank::Weakens, label, &format!("{start} {assumed}; {remedy}."));
+            }
+        }
+        for part in [self.state(), self.restart(), self.change()] {
+            facts.append(part);
+        }
+        if self.answers.change.is_none() {
+            let reasons = self.reasons().into_iter().map(|(_, why)| why);
+            let told = [headline.clone()].into_iter().chain(reasons).collect::<Vec<_>>().join("\n");
+            facts.append(steps_facts(&groups[0].answer.guarantee.steps, self.is_detailed));
+            facts.append(self.group(&groups[0], &told));
+            for note in &self.review.notes {
+                facts.entry(Rank::Weakens, "notes", &sentence(note));
+            }
+            facts.append(self.table_of_settings());
+            facts.append(self.other_groups(&told));
+        } else {
+            facts.sentences(Rank::Weakens, "notes", &self.review.notes);
+        }
+        facts.append(self.origins());
+        let lead = self.verdict().map_or(Lead::Statement(headline), Lead::Verdict);
+        Answer { lead, facts, next: None }
     }
 
-    /// A page for a design review.
-    pub fn markdown(&self) -> String {
-        let whole = Self { is_detailed: true, ..self.clone() };
-        super::layout::in_users_words(&blocks::markdown(&self.headline(), &whole.blocks()))
-            .into_owned()
+    fn other_groups(&self, told: &str) -> Facts {
+        let (mut facts, others) = (Facts::default(), &self.review.groups[1..]);
+        if !others.is_empty() {
+            facts.heading(Rank::Weakens, "Other datasets; --only NAME or --details shows more");
+        }
+        others
+            .iter()
+            .for_each(|group| facts.entry(Rank::Weakens, "dataset", &group::in_short(group)));
+        for group in others.iter().filter(|_| self.is_detailed) {
+            facts.heading(Rank::Background, &self.subject(group));
+            facts.append_at_most(Rank::Background, self.group(group, told));
+        }
+        facts
     }
 }

@@ -4,8 +4,9 @@ use std::ops::Range;
 
 use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::explain::{Action, Answer, Change, Restart, Step};
+use quorate_runs::answer::{Content, Facts, Rank};
 
-use super::{Block, Explained, group};
+use super::{Explained, group};
 use crate::report::counted;
 
 /// A longer restart leaves out rounds that repeat earlier ones, unless all details are asked for.
@@ -36,16 +37,28 @@ fn repeated(plan: &[Step]) -> Range<usize> {
     first.len()..first.len() + rest.iter().take_while(repeats).count()
 }
 
-fn pages(plan: &[Step]) -> Block {
+/// Adds numbered steps with their commands, and the vendor's pages on them.
+fn add_steps(facts: &mut Facts, label: &str, lines: &[(String, Option<String>)], plan: &[Step]) {
+    for (line, command) in lines {
+        facts.entry(Rank::Decides, label, line);
+        command
+            .iter()
+            .for_each(|command| facts.code(Rank::Decides, label, &format!("   {command}")));
+    }
     let mut seen = SortedSet::new();
-    let all = plan.iter().flat_map(|step| &step.pages).filter(|page| seen.insert(**page));
-    Block::Links("see", all.copied().collect())
+    for page in plan.iter().flat_map(|step| &step.pages).filter(|page| seen.insert(**page)) {
+        facts.add(
+            Rank::Decides,
+            Content::Link { label: "see".to_owned(), text: (*page).to_owned() },
+        );
+    }
 }
 
 impl Explained<'_> {
-    pub(super) fn restart(&self) -> Vec<Block> {
+    pub(super) fn restart(&self) -> Facts {
+        let mut facts = Facts::default();
         let Some(Restart { steps, wait_for, plan, notes, .. }) = &self.answers.restart else {
-            return Vec::new();
+            return facts;
         };
         let order = match (steps.is_empty(), wait_for.is_empty()) {
             (false, _) => {
@@ -62,16 +75,15 @@ impl Explained<'_> {
             let gap = ("The same for the other nodes; --details has all steps.".to_owned(), None);
             lines.splice(repeated(plan), [gap]);
         }
-        vec![
-            Block::entry("restart", [order]),
-            Block::entry("first", notes.clone()),
-            Block::Steps("steps", lines),
-            pages(plan),
-        ]
+        facts.entry(Rank::Decides, "restart", &order);
+        facts.entries(Rank::Decides, "first", notes);
+        add_steps(&mut facts, "steps", &lines, plan);
+        facts
     }
 
-    pub(super) fn change(&self) -> Vec<Block> {
-        let Some(change) = &self.answers.change else { return Vec::new() };
+    pub(super) fn change(&self) -> Facts {
+        let mut facts = Facts::default();
+        let Some(change) = &self.answers.change else { return facts };
         let Change { before, after, hazard, weakness, steps, plan, notes, is_blocked, .. } = change;
         let state = |Answer { guarantee, tolerance, .. }: &Answer| {
             let (reads, writes) = tolerance.survived();
@@ -87,19 +99,25 @@ impl Explained<'_> {
         } else {
             "none were found; stop all clients during the change"
         };
-        vec![
-            Block::entry("from", state(before)),
-            Block::entry("to", state(after)),
-            Block::entry("afterwards", weakness.iter().map(|weakness| weakness.text.clone())),
-            Block::entry("to see it", hazard.as_ref().and_then(|hazard| hazard.command.clone())),
-            Block::entry("safe steps", plan.is_empty().then(|| none.to_owned())),
-            Block::entry("first", notes.clone()),
-            Block::Steps(
-                if steps.is_some() { "safe steps" } else { "risky steps" },
-                numbered(plan),
-            ),
-            pages(plan),
-            group::assumes(&after.guarantee.assumptions),
-        ]
+        facts.entries(Rank::Decides, "from", &state(before));
+        facts.entries(Rank::Decides, "to", &state(after));
+        weakness
+            .iter()
+            .for_each(|weakness| facts.entry(Rank::Weakens, "afterwards", &weakness.text));
+        if let Some(command) = hazard.as_ref().and_then(|hazard| hazard.command.as_ref()) {
+            facts.code(Rank::Decides, "to see it", command);
+        }
+        if plan.is_empty() {
+            facts.entry(Rank::Decides, "safe steps", none);
+        }
+        facts.entries(Rank::Decides, "first", notes);
+        add_steps(
+            &mut facts,
+            if steps.is_some() { "safe steps" } else { "risky steps" },
+            &numbered(plan),
+            plan,
+        );
+        group::assumptions(&mut facts, Rank::Weakens, &after.guarantee.assumptions);
+        facts
     }
 }

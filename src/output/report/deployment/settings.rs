@@ -2,12 +2,12 @@
 
 use quorate_harness::promise::Condition;
 use quorate_knowledge::explain::Question;
+use quorate_runs::answer::{Facts, Rank};
 use serde_json::{Value, json};
 
 use super::Explained;
-use super::blocks::Block;
 
-/// More rows than this are only listed with all details.
+/// A table with more rows than this is background.
 const ROWS_LISTED: usize = 16;
 
 struct Combination {
@@ -60,14 +60,12 @@ impl Explained<'_> {
         self.combinations().into_iter().map(one).collect()
     }
 
-    pub(super) fn table_of_settings(&self) -> Vec<Block> {
-        let mut all = self.combinations();
+    pub(super) fn table_of_settings(&self) -> Facts {
+        let (mut facts, all) = (Facts::default(), self.combinations());
         if all.len() < 2 {
-            return Vec::new();
+            return facts;
         }
-        let more = all
-            .split_off(if self.is_detailed { all.len() } else { all.len().min(ROWS_LISTED) })
-            .len();
+        let rank = Rank::Decides.only_if(self.conclusion.is_none() && all.len() <= ROWS_LISTED);
         let row = |it: Combination| {
             vec![
                 it.settings,
@@ -79,13 +77,8 @@ impl Explained<'_> {
         };
         let header =
             ["settings", "R", "W", "guaranteed", "failures survived"].map(str::to_owned).to_vec();
-        vec![
-            Block::Heading("All settings, if clocks agree and disks keep their data".to_owned()),
-            Block::Table([header].into_iter().chain(all.into_iter().map(row)).collect()),
-            Block::entry(
-                "more",
-                (more > 0).then(|| format!("--details lists {more} further combinations")),
-            ),
-        ]
+        facts.heading(rank, "All settings, if clocks agree and disks keep their data");
+        facts.table(rank, [header].into_iter().chain(all.into_iter().map(row)).collect());
+        facts
     }
 }

@@ -1,8 +1,8 @@
 //! The table of the steps of a runbook.
 
 use quorate_knowledge::explain::StepAnswer;
+use quorate_runs::answer::{Facts, Rank};
 
-use super::blocks::{self, Block};
 use crate::report::counted;
 
 /// A longer table leaves out the steps that change no answer, unless all details are asked for.
@@ -19,7 +19,7 @@ fn cells(step: &StepAnswer) -> [&'static str; 3] {
     [yes_or_no(step.reads_are_fresh), yes_or_no(step.writes_are_safe), served]
 }
 
-pub(super) fn table(steps: &[StepAnswer], is_detailed: bool) -> Vec<Block> {
+pub fn steps_facts(steps: &[StepAnswer], is_detailed: bool) -> Facts {
     let is_shown = |place: &usize| {
         is_detailed
             || steps.len() <= ROWS_MAX
@@ -51,11 +51,10 @@ pub(super) fn table(steps: &[StepAnswer], is_detailed: bool) -> Vec<Block> {
             )
         }),
     ];
-    let blocks = [Block::Table(rows), Block::entry("legend", notes.into_iter().flatten())];
-    blocks.into_iter().filter(|_| !steps.is_empty()).collect()
-}
-
-/// The table as text, after an empty line.
-pub fn steps_text(steps: &[StepAnswer], is_detailed: bool) -> String {
-    blocks::text(&table(steps, is_detailed))
+    let mut facts = Facts::default();
+    if !steps.is_empty() {
+        facts.table(Rank::Decides, rows);
+        notes.iter().flatten().for_each(|note| facts.entry(Rank::Decides, "legend", note));
+    }
+    facts
 }

@@ -2,12 +2,14 @@
 
 mod boxes;
 
+use crate::view;
 use maud::{Markup, html};
 use quorate_harness::support::escape;
 use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::explain::{Diagram, Group, Ruled};
 use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Rules, some_of};
+use quorate_runs::answer::Answer;
 use serde_json::{Value, json};
 
 use super::chart::svg::{Picture, moved, text};
@@ -155,7 +157,7 @@ impl Drawn<'_> {
     }
 
     /// One file that needs no server.
-    pub fn page(&self) -> String {
+    pub fn page(&self, answer: &Answer) -> String {
         let style = format!("{THEME}{}{STYLE}{PAGE_STYLE}", include_str!("../style/base.css"));
         let policy = format!(
             "default-src 'none'; script-src '{}'; style-src '{}'; base-uri 'none'",
@@ -168,8 +170,7 @@ impl Drawn<'_> {
             main data-cluster=[data.as_ref()] {
                 header class=[self.explained.verdict().as_ref().map(tone)] {
                     h1 { (in_users_words(&self.explained.headline())) }
-                    @for line in self.explained.requirements() { p { (in_users_words(&line)) } }
-                    @for fix in &self.explained.fixes { p { strong { "Fix: " } code { (escape::line(fix)) } } }
+                    (view::markup(&answer.facts))
                 }
                 section {
                     h2 { "What if nodes fail?" }
@@ -187,7 +188,6 @@ impl Drawn<'_> {
                     figure.wide { (self.picture(false, ROW).element()) }
                     figure.narrow { (self.picture(false, ROW_OF_PHONE).element()) }
                 }
-                section { h2 { "In full" } (Explained { is_detailed: false, ..self.explained.clone() }.markup()) }
             }
             (frame::script(SCRIPT))
         };

@@ -16,7 +16,9 @@ use base64::engine::general_purpose::STANDARD;
 use maud::{PreEscaped, html};
 use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Value};
 use quorate_harness::world::{TrafficTimeline, WorldKind};
-use quorate_runs::support::fit::{fit, fit_lines};
+use quorate_knowledge::workloads::Caveats;
+use quorate_runs::answer::{ASSUMES, Content, FAILURES, FOUND, Facts, NOT_TESTED, WARNING};
+use quorate_runs::support::fit::{fit, fit_line, fit_lines};
 use quorate_runs::trace::{FaultSpan, NONE, Operation, Trace};
 use quorate_runs::verdict::VerdictFile;
 use serde_json::{Value as Json, json};
@@ -24,7 +26,9 @@ use sha2::{Digest, Sha256};
 
 use super::faults::kinds;
 use super::plots::{epoch, plots};
-use super::{Contexts, Document, Head};
+use super::run::stored_facts;
+use super::{Contexts, Head};
+use crate::view;
 use column::column;
 use proofs::{Proofs, cited};
 use sample::{OPERATIONS_MAX, Sample};
@@ -38,6 +42,7 @@ const VIOLATIONS_MAX: usize = 100;
 const STYLE: &str = concat!(
     include_str!("../style/theme.css"),
     include_str!("../style/base.css"),
+    include_str!("../../view/page.css"),
     include_str!("page.css"),
     include_str!("../spacetime/picture.css"),
 );
@@ -107,11 +112,32 @@ pub fn page_with(subject: &Subject, contexts: &Contexts) -> String {
         @for picture in &subject.spacetimes {
             template id={ "spacetime-" (picture.proof) } { (PreEscaped(&picture.svg)) } "\n"
         }
+        template #answer { (view::markup(&head(&subject.result))) } "\n"
         (contexts.templates())
         script type="application/json" id="document" { (PreEscaped(document)) } "\n"
         script { (PreEscaped(SCRIPT)) }
     };
     Head { title: "Quorate report", style: STYLE, policy: Some(&policy()) }.page(&body)
+}
+
+/// The facts in the head of the page. A proof of the checker has a section of its own, directly below.
+fn head(result: &VerdictFile) -> Facts {
+    stored_facts(result)
+        .such(&|fact| !matches!(&fact.content, Content::Proof { title, .. } if !title.is_empty()))
+}
+
+/// The lists of caveats that are not empty, each with its label.
+pub(super) fn labelled(caveats: &Caveats) -> Vec<(&'static str, Vec<String>)> {
+    let Caveats { found, failures, not_tested, assumes, warnings } = caveats;
+    let all = [
+        (FOUND, found),
+        (FAILURES, failures),
+        (NOT_TESTED, not_tested),
+        (ASSUMES, assumes),
+        (WARNING, warnings),
+    ];
+    let all = all.into_iter().filter(|(_, texts)| !texts.is_empty());
+    all.map(|(label, texts)| (label, texts.iter().map(|text| fit_line(text)).collect())).collect()
 }
 
 /// What can be said about the nodes without the directory of a run.
@@ -181,7 +207,7 @@ fn document(subject: &Subject, limit: usize) -> Json {
         "title": fit(title),
         "origin": origin.iter().map(|(name, text)| json!([name, fit(text)])).collect::<Vec<_>>(),
         "cluster": result.cluster(),
-        "caveats": Document::from(result).entries(),
+        "caveats": labelled(&result.caveats),
         "result": shown_result(result, certificate),
         "object": certificate.reading.model,
         "clock": if trace.has_times { "ns" } else { "events" },

@@ -1,29 +1,25 @@
 //! How a night differs from earlier nights, with which every view of it begins.
 
-use maud::{Markup, html};
-use quorate_harness::support::escape;
-use quorate_harness::support::toml_text::TomlText as _;
+use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::campaigns::nightly::{Change, Direction, Night, Status};
-use quorate_runs::support::fit::{fit, fit_line};
+use quorate_runs::support::fit::{fit, fit_lines};
 
 use super::day;
-use crate::report::text::entry;
 
 /// A line of a view.
-pub(super) struct Line {
+struct Line {
     label: &'static str,
     text: String,
-    /// The class that colours it on a page.
-    tone: &'static str,
+    rank: Rank,
 }
 
 fn line(change: &Change) -> Line {
-    let (label, tone) = match change.direction {
-        Direction::Worse if change.is_open() => ("worse", "bad"),
-        Direction::Worse => ("accepted", "open"),
-        Direction::Better => ("better", "good"),
-        Direction::Neither if change.unneeded_entry.is_some() => ("undone", "good"),
-        Direction::Neither => ("changed", "plain"),
+    let (label, rank) = match change.direction {
+        Direction::Worse if change.is_open() => ("worse", Rank::Decides),
+        Direction::Worse => ("accepted", Rank::Weakens),
+        Direction::Better => ("better", Rank::Decides),
+        Direction::Neither if change.unneeded_entry.is_some() => ("undone", Rank::Decides),
+        Direction::Neither => ("changed", Rank::Weakens),
     };
     let mut text = change.text.clone();
     match (change.status, &change.since) {
@@ -32,11 +28,11 @@ fn line(change: &Change) -> Line {
         _ => {}
     }
     text.extend(change.reason.as_ref().map(|reason| format!("; reason: {}", fit(reason))));
-    Line { label, text, tone }
+    Line { label, text, rank }
 }
 
 /// The lines of one workload, or of all. There are none unless the night is in an archive or has a predecessor.
-pub(super) fn lines(night: &Night, only: Option<&str>) -> Vec<Line> {
+fn lines(night: &Night, only: Option<&str>) -> Vec<Line> {
     let is_chosen = |name: &str| only.is_none_or(|only| only == name);
     let named = |name: &str, line: Line| match only {
         None if night.workloads.len() > 1 => {
@@ -51,54 +47,20 @@ pub(super) fn lines(night: &Night, only: Option<&str>) -> Vec<Line> {
         let text = match &workload.previous_night {
             _ if night.changes.iter().any(|change| change.workload == workload.name) => continue,
             Some(previous) => format!("nothing since the night of {}", day(previous)),
-            None if night.is_in_archive => "unknown, since this is its first night".to_owned(),
+            None if night.is_in_archive => {
+                "this is the first night, so there is nothing to compare it with".to_owned()
+            }
             None => continue,
         };
-        lines.push(named(&workload.name, Line { label: "changed", text, tone: "plain" }));
+        lines.push(named(&workload.name, Line { label: "changed", text, rank: Rank::Weakens }));
     }
     lines
 }
 
-pub(super) fn text(lines: &[Line]) -> String {
-    let mut out = String::new();
-    for Line { label, text, .. } in lines {
-        entry(&mut out, label, &fit_line(text));
+pub(super) fn facts(night: &Night, only: Option<&str>) -> Facts {
+    let mut facts = Facts::default();
+    for Line { label, text, rank } in lines(night, only) {
+        facts.entry(rank, label, &fit_lines(&text));
     }
-    out
-}
-
-pub(super) fn markdown(lines: &[Line]) -> String {
-    let mut out = String::new();
-    for Line { label, text, .. } in lines {
-        out += &format!("- **{label}**: {}\n", escape::markdown(&fit_line(text)));
-    }
-    if out.is_empty() { out } else { out + "\n" }
-}
-
-pub(super) fn markup(lines: &[Line]) -> Markup {
-    html! {
-        @if !lines.is_empty() {
-            dl.changes { @for Line { label, text, tone } in lines {
-                dt { span class={ "badge " (tone) } { (label) } } dd { (fit_line(text)) }
-            } }
-        }
-    }
-}
-
-/// The entries for the file of known findings that would accept the changes for the worse.
-pub(super) fn known_entries(night: &Night) -> Vec<String> {
-    let mut entries = Vec::new();
-    for id in night
-        .changes
-        .iter()
-        .filter(|change| change.reason.is_none())
-        .filter_map(|change| change.id.as_deref())
-    {
-        let mut text = String::new();
-        text.array_table(&["known"]);
-        text.field("id", id);
-        text.field("reason", "");
-        entries.push(text.trim().to_owned());
-    }
-    entries
+    facts
 }

@@ -3,23 +3,27 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use crate::report::html::labelled;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use maud::{Markup, html};
 use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_knowledge::workloads::File;
+use quorate_runs::answer::Content;
 use quorate_runs::campaigns::nightly::{Finding, Night, Saved, Sightings, Trend, sightings};
 use quorate_runs::campaigns::torture::grouped;
 use quorate_runs::judge::Headline;
 use quorate_runs::support::fit::{fit, fit_line, fit_lines};
 
 use super::chart::chart;
-use super::{acceptance, changes, known_entry, runs, sighting, tested};
-use crate::report::{Document, Head, fingerprint, script_picture};
+use super::{NightReport, acceptance, known_entries, known_entry, runs, sighting, tested};
+use crate::report::{Head, fingerprint, script_picture};
+use crate::view;
 
 const STYLE: &str = concat!(
     include_str!("../style/theme.css"),
     include_str!("../style/base.css"),
+    include_str!("../../view/page.css"),
     include_str!("page.css")
 );
 
@@ -68,7 +72,7 @@ pub fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> Str
     let sighted = || rows.iter().filter(|row| row.seen.is_some());
     let ids: Vec<&str> = sighted().map(|row| row.finding.id.as_str()).collect();
     let body = html! {
-        (header(last, &source(nights)))
+        (header(&NightReport { night: last, saved, folder: Path::new("") }, &source(nights)))
         @if !rows.is_empty() { section { h2 { "Findings" } (findings(&rows, nights.len() > 1)) } }
         @if nights.len() > 1 {
             section id="trend" {
@@ -144,16 +148,19 @@ fn anomalies(allowed: &BTreeMap<String, u64>) -> String {
     all.collect::<Vec<_>>().join(", ")
 }
 
-fn header(night: &Night, source: &str) -> Markup {
+fn header(report: &NightReport<'_>, source: &str) -> Markup {
+    let night = report.night;
+    // Paths and commands depend on where the page is. The sections of the findings have their own.
+    let facts = report.answer().facts.such(&|fact| !matches!(fact.content, Content::Code { .. }));
     // The table of findings has their identifiers.
     let headline = night.headline.to_string();
     let clauses: Vec<&str> =
         headline.split("; ").filter(|clause| !clause.starts_with("see ")).collect();
-    let entries = changes::known_entries(night);
+    let entries = known_entries(night);
     html! {
         header class=(tone(&night.headline)) {
             h1 { (fit_line(&clauses.join("; "))) }
-            (changes::markup(&changes::lines(night, None)))
+            (view::markup(&facts))
             @if !entries.is_empty() {
                 details { summary { "Entries for the file of known findings" } pre tabindex="0" { (entries.join("\n\n")) } }
             }
@@ -177,7 +184,9 @@ fn facts(night: &Night) -> Markup {
                     ": " (runs(workload.runs)) ", " (grouped(workload.inconclusive)) " inconclusive"
                 }
                 @for (label, text) in tested(workload) { dt { (label) } dd { (text) } }
-                @if let Some(caveats) = about.caveats.get(&workload.name) { (Document::new(&workload.headline, caveats).markup()) }
+                @if let Some(caveats) = about.caveats.get(&workload.name) {
+                    @for (label, texts) in labelled(caveats) { dt { (label) } dd { @for text in texts { p { (text) } } } }
+                }
             }
             @if !allowed.is_empty() { dt { "found" } dd { (anomalies(allowed)) ". The guarantee allows these anomalies." } }
             dt { "coverage" } dd { (grouped(*covered)) " behaviours" }
@@ -287,7 +296,7 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
                 p { "No reproduction is saved." }
             }
             @if finding.reason.is_none() && finding.status.fails() {
-                details { summary { "Its entry for the file of known findings" } pre { (known_entry(finding)) } }
+                details { summary { "Its entry for the file of known findings" } pre { (known_entry(&finding.id, "", finding.suggested_rate())) } }
             }
         }
     }

@@ -1,14 +1,12 @@
-//! The results of regression tests as text, Markdown and JUnit XML.
+//! The results of regression tests as an answer, and as JUnit XML.
 
-use quorate_harness::support::escape;
 use quorate_harness::support::wording::percent;
+use quorate_runs::answer::{Answer, Content, Facts, Rank};
 use quorate_runs::campaigns::nightly::Regression;
 use quorate_runs::judge::{Headline, Mark};
 use quorate_runs::support::fit::{fit, fit_lines};
 
-use crate::report::Document;
-use crate::report::ci::{TestCase, suite};
-use crate::report::text::wrap;
+use crate::view::{TestCase, suite};
 
 const CONFIDENCE: f64 = 0.95;
 
@@ -20,40 +18,42 @@ fn line(test: &Regression) -> String {
         let rate = 1.0 - libm::pow(1.0 - CONFIDENCE, 1.0 / *runs as f64);
         format!("; a bug in under {} of runs may remain", percent((100.0 * rate).ceil() / 100.0, 0))
     });
-    format!("{} {}: {}{}", headline.mark.sign(), fit(id), fit(text), limit.unwrap_or_default())
+    format!("{}: {}{}", fit(id), fit_lines(text), limit.unwrap_or_default())
 }
 
-fn document(test: &Regression) -> Document<'_> {
-    Document::new(&test.headline, &test.caveats).with_body(&test.counterexample)
+/// A counterexample as it was saved: its title and its sentences, an empty line, and its timeline or log.
+pub(super) fn saved_proof(text: &str) -> Facts {
+    let mut facts = Facts::default();
+    let (told, drawn) = text.split_once("\n\n").unwrap_or((text, ""));
+    let mut lines = told.lines().map(fit_lines);
+    if let Some(title) = lines.next() {
+        let timeline = drawn.split_inclusive('\n').map(fit_lines).collect();
+        facts.add(Rank::Decides, Content::Proof { title, timeline, sentences: lines.collect() });
+    }
+    facts
+}
+
+fn facts(test: &Regression) -> Facts {
+    let mut facts = saved_proof(&test.counterexample);
+    facts.caveats(test.headline.mark, &test.caveats);
+    if let Some(run) = &test.run {
+        facts.code(Rank::Decides, "run", &run.to_string_lossy());
+    }
+    facts
 }
 
 pub(super) fn case(test: &Regression) -> TestCase {
-    document(test).test_case(("regressions", &test.id), test.seconds, &test.headline.text)
+    let answer = Answer::new(test.headline.clone(), facts(test));
+    TestCase::of(&answer, ("regressions", &test.id), test.seconds)
 }
 
-pub fn regressions_text(headline: &Headline, tests: &[Regression]) -> String {
-    let mut out = wrap(&fit(&headline.to_string()), 0, 2);
+pub fn regressions_answer(headline: &Headline, tests: &[Regression]) -> Answer {
+    let mut all = Facts::default();
     for test in tests {
-        out += &format!("\n{}", wrap(&line(test), 0, 2));
-        for line in fit_lines(&test.counterexample).lines() {
-            out += format!("  {line}").trim_end();
-            out.push('\n');
-        }
-        out += &document(test).with_body("").details();
-        out.extend(
-            test.run.as_ref().map(|run| format!("  history, logs and report: {}\n", run.display())),
-        );
+        all.add(Rank::Decides, Content::Requirement { mark: test.headline.mark, text: line(test) });
+        all.append(facts(test));
     }
-    out
-}
-
-pub fn regressions_markdown(headline: &Headline, tests: &[Regression]) -> String {
-    let mut out = format!("### {}\n\n", escape::markdown(&fit(&headline.to_string())));
-    for test in tests {
-        out += &format!("{}\n\n", escape::markdown(&line(test)));
-        out += &document(test).markdown_details();
-    }
-    out
+    Answer::new(headline.clone(), all)
 }
 
 pub fn regressions_junit(tests: &[Regression]) -> String {

@@ -9,8 +9,9 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_harness::trace::{Recording, SpaceTime};
 use quorate_knowledge::workloads::RunSpec;
-use quorate_runs::judge::judge;
+use quorate_runs::judge::{Judged, judge};
 use quorate_runs::run::simulate_recording;
+use quorate_runs::story::{Story, tell};
 use quorate_runs::trace::Trace;
 use quorate_runs::verdict::VerdictFile;
 
@@ -80,6 +81,27 @@ pub fn behind(
         Some(SpaceTimePicture { proof: *proof, svg })
     };
     cited.iter().filter_map(picture).collect()
+}
+
+/// The story of the first counterexample of a simulated run, which is replayed for it.
+pub fn first_story(
+    workload: &RunSpec,
+    seed: Seed,
+    result: &Judged,
+    trace: &Trace,
+) -> Option<Story> {
+    let proof = place_of_key(&result.certificate, &result.violations.first()?.key)?;
+    let cited = Cited::new(&result.certificate, proof, trace)?;
+    tell(workload, seed, &result.certificate.keys[proof], cited.until + AFTER)
+}
+
+/// The story of the first counterexample of a workload with a script.
+pub(in crate::report) fn script_story(workload: &RunSpec) -> Option<Story> {
+    workload.script.as_ref()?;
+    let (run, _) = simulate_recording(workload, Seed(0), &mut |_| true).ok()?;
+    let Judged { certificate, violations, .. } = judge(workload, run, Budget::GENEROUS, || {});
+    let proof = place_of_key(&certificate, &violations.first()?.key)?;
+    tell(workload, Seed(0), &certificate.keys[proof], Nanos::MAX)
 }
 
 /// The space-time diagram for the first counterexample of a workload with a script, as an SVG file; `None` if there is

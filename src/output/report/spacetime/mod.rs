@@ -9,7 +9,8 @@ mod line;
 mod logged;
 mod scene;
 
-pub use behind::{behind, script_picture};
+pub(super) use behind::script_story;
+pub use behind::{behind, first_story, script_picture};
 pub(super) use logged::of_logged_messages;
 
 use quorate_harness::client::{Action, Response};

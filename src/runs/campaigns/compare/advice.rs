@@ -298,7 +298,7 @@ impl Row {
     }
 
     /// Whether a guarantee rules out that reads miss acknowledged writes.
-    pub(crate) fn is_strong(&self, guaranteed: Condition) -> bool {
+    pub fn is_strong(&self, guaranteed: Condition) -> bool {
         strength(self.workload.clients.registers.object, guaranteed) >= 2
     }
 }

@@ -9,6 +9,7 @@ use std::time::Instant;
 use quorate_checker::Cancel;
 use quorate_harness::nemesis::Fault;
 use quorate_harness::protocol::{Key, NodeId};
+use quorate_harness::support::text::NOTICE;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{LiveError, World, WorldError, WorldKind};
 use quorate_knowledge::databases::live::facts::Scope;
@@ -311,7 +312,7 @@ impl<'b> BenchmarkCluster<'b> {
             && self.plan.shard.number > 1
             && let Err(error) = remove_registers(self.plan.rows[0].workload.existing()?, true)
         {
-            tracing::warn!(%error, "the test data may be left; `quorate doctor --connect` removes it");
+            tracing::warn!(target: NOTICE, %error, "the test data may be left; `quorate doctor --connect` removes it");
         }
         Some(execution)
     }

@@ -22,7 +22,7 @@ impl Results {
             let config = &row.workload.config;
             config.write_back
                 && config.protocol.has(Setting::WRITE_BACK)
-                && (database(row).is_none() || row.workload.store_in_words().is_some())
+                && (database(row).is_none() || row.workload.plain_store().is_some())
         };
         if !plan.is_simulated()
             || plan.is_paced

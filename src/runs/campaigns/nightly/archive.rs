@@ -12,6 +12,7 @@ use quorate_harness::support::escape;
 use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::text::NOTICE;
 use quorate_nodes::live::MESSAGE_LOG;
 use serde_json::{Value as Json, json};
 
@@ -71,7 +72,7 @@ impl Lock {
 
 /// Some network file systems have no locks. One job at a time is safe there, too.
 fn warn_of(dir: &Path, error: &std::io::Error) {
-    tracing::warn!("cannot lock {}: {error}; no other job may use it now", dir.display());
+    tracing::warn!(target: NOTICE, "cannot lock {}: {error}; no other job may use it now", dir.display());
 }
 
 /// An archive of campaigns.

@@ -48,6 +48,10 @@ impl Known {
             .map_err(|error| anyhow::anyhow!("{}:{error:#}", path.display()))
     }
 
+    pub fn has(&self, id: &str) -> bool {
+        self.0.contains_key(id)
+    }
+
     /// Errors begin with the number of their line.
     fn parse(text: &str) -> Result<Self> {
         let line = |at: usize| text.bytes().take(at).filter(|byte| *byte == b'\n').count() + 1;

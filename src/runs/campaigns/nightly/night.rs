@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use crate::answer::Facts;
 use anyhow::{Error, Result};
 use quorate_checker::Cancel;
 use quorate_harness::support::format::Format;
@@ -92,6 +93,17 @@ pub struct Night {
     /// The anomalies that its guarantees allow: the number of runs with each `workload.anomaly`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub allowed: BTreeMap<String, u64>,
+    /// The facts of its answer that only its runs can tell, such as its episodes.
+    #[serde(default, skip_serializing_if = "Facts::is_empty")]
+    pub facts: Facts,
+}
+
+impl Night {
+    /// Whether its findings have their final names.
+    pub fn has_final_names(&self) -> bool {
+        !self.is_preliminary
+            && (self.missing.is_none() || self.seen().all(|finding| !finding.is_provisional))
+    }
 }
 
 /// The runs of one workload in a night.
@@ -241,6 +253,7 @@ impl Campaign {
             regressions: tests,
             changes: Vec::new(),
             allowed: self.allowed(),
+            facts: Facts::default(),
         };
         let today = &date(now())[..10];
         night.findings = compare(&night, &observed, memory, today);
@@ -321,6 +334,7 @@ impl Night {
             regressions: Vec::new(),
             changes: Vec::new(),
             allowed: BTreeMap::new(),
+            facts: Facts::default(),
         })
     }
 

@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::{Anomaly, Isolation};
 use quorate_harness::generator::{Mix, Pace};
 use quorate_harness::promise::Condition;
+use quorate_harness::protocol::Protocol;
 use quorate_harness::protocol::{Object, Setting};
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
 use quorate_knowledge::databases::settings::PLAIN_QUORUMS;
+use quorate_knowledge::databases::settings::{DatabaseSetting, System};
 use quorate_knowledge::guarantee::Consistency;
 use quorate_knowledge::workloads::{
     Aspect, DurabilityPromise, Expectation, POWER_FAILURE, RunSpec, slug,
@@ -131,6 +133,37 @@ impl Profile {
         self.needs_clocks.is_none()
     }
 
+    /// Its settings in one vocabulary. Plain quorums are stored as the protocol `abd` unless they have a setting, and then as
+    /// a database, whose levels may be words.
+    pub(super) fn comparable_settings(&self) -> BTreeMap<String, String> {
+        let mut all = self.settings.clone();
+        let Some(n) = all.get("nodes").and_then(|count| count.parse::<u16>().ok()) else {
+            return all;
+        };
+        if all.get("protocol").is_some_and(|name| name == Protocol::Abd.name()) {
+            all.remove("protocol");
+            let defaults = System::named(PLAIN_QUORUMS)
+                .iter()
+                .flat_map(|system| system.settings)
+                .map(|setting| {
+                    let value = all
+                        .remove(setting.option)
+                        .unwrap_or_else(|| setting.default_for(n).to_string());
+                    (name_of(setting).to_owned(), value)
+                })
+                .collect::<Vec<_>>();
+            all.extend(defaults);
+        }
+        for size in ["R", "W"] {
+            match all.get_mut(size) {
+                Some(level) if level == "quorum" => *level = (n / 2 + 1).to_string(),
+                Some(level) if level == "all" => *level = n.to_string(),
+                _ => {}
+            }
+        }
+        all
+    }
+
     /// Whether both have the same cluster and faults, as far as profiles show. The load may differ.
     pub(super) fn has_settings_of(&self, other: &Self) -> bool {
         let mut names = self.settings.keys().chain(other.settings.keys());
@@ -238,6 +271,10 @@ fn subject(workload: &RunSpec, file: Option<&str>) -> String {
     }
 }
 
+fn name_of(setting: &DatabaseSetting) -> &'static str {
+    setting.written.strip_suffix('=').unwrap_or(setting.option)
+}
+
 fn settings(workload: &RunSpec, ops: u64) -> BTreeMap<String, String> {
     let (config, mut all) = (&workload.config, BTreeMap::new());
     let unless_varied = |aspect, value: String| {
@@ -259,8 +296,7 @@ fn settings(workload: &RunSpec, ops: u64) -> BTreeMap<String, String> {
     } else if let Some(database) = &workload.database {
         let choice = database.choice();
         for (setting, value) in choice.system.settings.iter().zip(&choice.values) {
-            let name = setting.written.strip_suffix('=').unwrap_or(setting.option);
-            set(name, value.to_string());
+            set(name_of(setting), value.to_string());
         }
     } else if !workload.is_real() {
         set("protocol", config.protocol.name().to_owned());

@@ -172,7 +172,7 @@ fn with_changes(headline: Headline, changes: &[&Change], fails_if_worse: bool) -
         Some(Status::New) => "last night".to_owned(),
         _ => format!("on {}", worst.reference.split('T').next().unwrap_or_default()),
     };
-    let mut text = format!("than {night}: {}", worst.text);
+    let mut text = format!("than {night}: {}", worst.effect);
     text.extend(
         (open > 1).then(|| format!("; {} for the worse", counted(open - 1, "more change"))),
     );

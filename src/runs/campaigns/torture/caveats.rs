@@ -11,7 +11,7 @@ use quorate_knowledge::workloads::Caveats;
 
 use super::{AssessedRow, Row};
 
-/// The most lines of one kind.
+/// The most lines about findings or failures. What was not tested or is assumed is always listed in full.
 const LINES_MAX: usize = 8;
 
 /// The caveats of the runs of one workload. The order in which the runs are added does not matter.
@@ -59,7 +59,8 @@ impl CaveatsOfRuns {
 
     /// Adds them to the caveats of their workload.
     pub(crate) fn add_to(&self, caveats: &mut Caveats) {
-        for (known, lines) in self.lists.iter().zip(caveats.lists_mut()) {
+        let limits = [LINES_MAX, LINES_MAX, usize::MAX, usize::MAX];
+        for ((known, lines), most) in self.lists.iter().zip(caveats.lists_mut()).zip(limits) {
             let mut all: Vec<(&String, &Alike)> = known
                 .values()
                 .flat_map(|alike| alike.examples.iter().map(move |line| (line, alike)))
@@ -70,13 +71,17 @@ impl CaveatsOfRuns {
                 lines.extend(all.into_iter().map(|(line, _)| line.clone()));
                 continue;
             }
-            for (line, Alike { runs, seed, .. }) in all.iter().take(LINES_MAX) {
+            for (line, Alike { runs, seed, .. }) in all.iter().take(most) {
                 // The numbers in a line are those of this one run.
                 let has_numbers = **line != without_numbers(line);
                 let example = if has_numbers && *runs > 1 { "; in seed" } else { ", such as seed" };
-                lines.push(format!("in {runs} of {} runs{example} {seed}: {line}", self.runs));
+                lines.push(match most {
+                    LINES_MAX => format!("in {runs} of {} runs{example} {seed}: {line}", self.runs),
+                    _ if *runs == self.runs && !has_numbers => (*line).clone(),
+                    _ => format!("in {runs} of {} runs: {line}", self.runs),
+                });
             }
-            if let rest @ 1.. = all.len().saturating_sub(LINES_MAX) {
+            if let rest @ 1.. = all.len().saturating_sub(most) {
                 lines.push(format!("and {}", counted(rest as u64, "rarer kind")));
             }
         }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use quorate_checker::{Assessment, Conclusion, Gap, Pass, Tolerance};
 use quorate_harness::promise::{Condition, data_centre_guarantees};
-use quorate_harness::support::wording::plural;
+use quorate_harness::support::wording::{capitalised, plural};
 use quorate_knowledge::workloads::{Expectation, RunSpec};
 
 use super::findings::Inconclusive;
@@ -53,9 +53,11 @@ impl Tally {
                 (0..workloads.len()).map(|index| self.assessment(index)).collect();
             let conclusions = each.iter().map(|workload| (workload.conclusion(), 1));
             match Assessment::of_tests(conclusions, Tolerance::None).conclusion() {
-                Conclusion::Pass(pass) => {
-                    as_expected(pass, self.reach.iter().map(|runs| runs.conclusive).sum())
-                }
+                Conclusion::Pass(pass) => as_expected(
+                    pass,
+                    workloads,
+                    self.reach.iter().map(|runs| runs.conclusive).sum(),
+                ),
                 _ => Headline::inconclusive("there are no workloads"),
             }
         })
@@ -109,7 +111,7 @@ impl Tally {
         // A workload that is to show an anomaly has done so by now, and claims nothing about other faults.
         match reach.untested_fault(name) {
             Some(why) if !workload.expect.is_found() => Headline::inconclusive(why),
-            _ => as_expected(pass, reach.conclusive),
+            _ => as_expected(pass, &workloads[place..=place], reach.conclusive),
         }
     }
 
@@ -155,8 +157,37 @@ pub(in crate::campaigns) fn with_reservations(mut headline: Headline, reach: &[R
     headline
 }
 
-fn as_expected(pass: Pass, runs: u64) -> Headline {
-    Headline::passed(pass, format!("As expected in {}", shown(runs)))
+/// A pass says what has held, if that is the same for all workloads.
+fn as_expected(pass: Pass, workloads: &[RunSpec], runs: u64) -> Headline {
+    let mut all: Vec<String> = workloads.iter().map(held).collect();
+    all.dedup();
+    let has_demonstration = workloads.iter().any(|workload| workload.expect.is_found());
+    let what = match &all[..] {
+        _ if has_demonstration => "As expected",
+        [only] => only,
+        _ => GUARANTEES_HELD,
+    };
+    let needs_clocks =
+        all.len() == 1 && !has_demonstration && workloads.iter().any(RunSpec::needs_clocks);
+    let clocks = if needs_clocks { ", if clocks agree" } else { "" };
+    Headline::passed(pass, format!("{what} in {}{clocks}", shown(runs)))
+}
+
+const GUARANTEES_HELD: &str = "The guarantees held";
+
+/// What has held if the runs of a workload pass.
+fn held(workload: &RunSpec) -> String {
+    let condition = workload.promise().condition;
+    match workload.expect {
+        Expectation::Linearizable => {
+            capitalised(Condition::strongest(workload.clients.registers.object).adjective())
+        }
+        Expectation::DURABLE => "Durable".to_owned(),
+        _ if workload.varied.is_empty() && condition > Condition::WrittenValues => {
+            capitalised(condition.adjective())
+        }
+        _ => GUARANTEES_HELD.to_owned(),
+    }
 }
 
 fn violated(tally: &Tally, failures: &[&Group], runs: u64, workloads: &[RunSpec]) -> Headline {

@@ -175,6 +175,15 @@ impl Reach {
     }
 }
 
+impl super::Tally {
+    /// The kinds of faults that its runs have had.
+    #[doc(hidden)]
+    pub fn kinds_of_faults(&self) -> Vec<String> {
+        let all = self.reach.iter().flat_map(|runs| runs.by_fault.keys().cloned());
+        all.collect::<SortedSet<String>>().into_iter().collect()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use quorate_knowledge::workloads::File;

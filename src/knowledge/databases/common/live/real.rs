@@ -146,6 +146,11 @@ impl fmt::Display for RealCluster {
 }
 
 impl RealCluster {
+    /// Its modes, to follow its name, such as ", read = serializable".
+    pub fn modes_in_words(&self) -> String {
+        self.to_string().split_off(self.system.facts().name.len())
+    }
+
     /// The defaults of the vendor that Quorate changes when it starts this cluster; `None` for a server of the user.
     pub fn changed_defaults(&self) -> Option<Vec<&'static str>> {
         let spec = self.spec();

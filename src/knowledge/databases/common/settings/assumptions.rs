@@ -77,10 +77,7 @@ impl fmt::Display for Assumption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.text)?;
         match self.otherwise {
-            None => Ok(()),
-            Some(Condition::NoGuarantee | Condition::WrittenValues) => {
-                f.write_str("; otherwise nothing is guaranteed")
-            }
+            None | Some(Condition::NoGuarantee | Condition::WrittenValues) => Ok(()),
             Some(condition) => write!(f, "; otherwise only {} is guaranteed", condition.name()),
         }
     }

@@ -282,6 +282,9 @@ impl System {
         n: u16,
         all: &Given,
     ) -> Result<Vec<(usize, Value)>, String> {
+        if self.name == super::PLAIN_QUORUMS && name.eq_ignore_ascii_case(super::STYLE) {
+            return self.resolve_style(text, n, all);
+        }
         let problem = match self.resolve_setting(name, text, n, all) {
             Ok(setting) => return Ok(Vec::from_iter(setting)),
             Err(problem) => problem,
@@ -290,6 +293,26 @@ impl System {
         let mut resolved = Vec::new();
         for (name, text) in row.settings {
             resolved.extend(self.resolve_setting(name, text, n, all)?);
+        }
+        Ok(resolved)
+    }
+
+    /// The settings of a style, without those that are given singly among `all`.
+    fn resolve_style(
+        &self,
+        text: &str,
+        n: u16,
+        all: &Given,
+    ) -> Result<Vec<(usize, Value)>, String> {
+        let style = super::Style::named(text)
+            .ok_or_else(|| format!("style `{text}`; expected atomic or last-write-wins"))?;
+        let singles =
+            all.iter().filter_map(|(name, text)| self.resolve_setting(name, text, n, all).ok()?);
+        let singles: Vec<usize> = singles.map(|(place, _)| place).collect();
+        let mut resolved = Vec::new();
+        for (name, text) in style.settings() {
+            let setting = self.resolve_setting(name, text, n, all)?;
+            resolved.extend(setting.filter(|(place, _)| !singles.contains(place)));
         }
         Ok(resolved)
     }

@@ -11,6 +11,7 @@ mod model;
 pub(crate) mod protocol;
 pub(crate) mod quorum_store;
 pub(crate) mod registry;
+mod style;
 pub mod table;
 pub(crate) mod uses;
 
@@ -18,6 +19,7 @@ pub use assumptions::Assumption;
 pub(crate) use behaviour::Growth;
 pub(crate) use model::{Model, led_from_outside, modelled_nodes, waiting_for};
 pub(crate) use quorum_store::QuorumStore;
+pub use style::{PlainStore, STYLE, Style};
 pub use table::{DatabaseSetting, DatabaseSettings, System, Value};
 
 use quorate_harness::promise::{
@@ -176,7 +178,8 @@ impl DatabaseConfig {
             let real = real.unwrap_or_default();
             return Err(format!(
                 "unknown system `{}`; expected one of {names}{real}. For another one with quorums, ask with its numbers \
-                 of replicas, such as `quorate explain --n {} --r 1 --w 2`",
+                 of replicas, such as `quorate explain --n {} --r 1 --w 2`. Add `--style last-write-wins` if timestamps \
+                 order its writes, or `--style atomic` if it has version counters and its reads write back",
                 self.system,
                 self.replicas.total().max(2)
             ));

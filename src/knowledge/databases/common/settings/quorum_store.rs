@@ -103,15 +103,6 @@ fn reword(choice: &DatabaseSettings<'_>, mut promise: Promise) -> Promise {
     Promise { remedy: String::new(), ..promise }
 }
 
-impl DatabaseSettings<'_> {
-    /// Which store plain quorums stand for; `None` for any other system.
-    #[doc(hidden)]
-    pub fn store_in_words(&self) -> Option<String> {
-        let behaviour = &self.system.behaviour;
-        Some(behaviour.store.filter(|_| behaviour.server.is_none())?(self).in_words())
-    }
-}
-
 impl QuorumStore {
     /// `None` unless a protocol has plain R and W.
     pub(crate) fn of_protocol(config: &Configuration) -> Option<Self> {
@@ -129,17 +120,5 @@ impl QuorumStore {
             },
             syncs: config.durability == Durability::SyncBeforeAck,
         })
-    }
-
-    pub(crate) fn in_words(self) -> String {
-        let versions = match self.versions {
-            Versions::Counters => "version counters",
-            Versions::Unstated | Versions::Timestamps => "timestamps",
-            Versions::VectorClocks => "vector clocks",
-        };
-        let write_back = if self.writes_back { "write-back" } else { "no write-back" };
-        let quorums = if self.is_sloppy { "sloppy" } else { "strict" };
-        let repair = if self.repair == Repair::Never { "no repair" } else { "background repair" };
-        format!("a store with {versions}, {write_back}, {quorums} quorums and {repair}")
     }
 }

@@ -367,12 +367,9 @@ impl DatabaseSettings<'_> {
     }
 
     /// What a level stands for that [`Self::settings`] shows as a single word, such as
-    /// ` ("plain" is the read level)`. Empty for a pair such as `ONE/ALL`. For plain quorums, it says which store they are.
+    /// ` ("plain" is the read level)`. Empty for a pair such as `ONE/ALL`.
     #[doc(hidden)]
     pub fn levels_in_words(&self) -> String {
-        if let Some(store) = self.store_in_words() {
-            return format!(" ({store})");
-        }
         if self.has_shared_clock() {
             return " (one shared clock)".to_owned();
         }

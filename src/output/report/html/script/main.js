@@ -27,13 +27,13 @@ function renderReport() {
   };
   const parts = [
     renderVerdict(report),
-    leadsWithProof(report) ? null : renderCosts(report),
     renderBreach(report),
     renderCounterexample(report, ops, proofs, show),
-    ...(leadsWithProof(report) ? [section("facts", "Guarantee and evidence", renderFacts(report)), renderCosts(report)] : []),
+    renderCosts(report),
     renderRunContext(),
     ops.count ? renderTimeline(timeline, stepper) : null,
     renderPlots(report),
+    section("facts", "Guarantee and evidence", renderFacts(report)),
     renderTables(report),
     renderOrigin(report),
   ];

@@ -15,7 +15,7 @@ function quorumsOf(story) {
 function overlapSentence(write, read) {
   const shared = write.nodes.filter((node) => read.nodes.includes(node));
   if (shared.length === 0) return `${write.name} and ${read.name} have no replica in common.`;
-  return `${write.name} and ${read.name} have ${shared.join(", ")} in common, and ${read.name} still missed the write.`;
+  return `${write.name} and ${read.name} have ${shared.join(", ")} in common.`;
 }
 
 /** For a missed write, only that write and the read. Otherwise, all operations whose replicas are known. */

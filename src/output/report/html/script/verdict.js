@@ -28,21 +28,16 @@ function renderVerdict(report) {
   return element(
     "header",
     { id: "verdict", class: mood(headline) },
-    element("p", { class: "title" }, element("strong", {}, report.title), nodes, report.cluster),
+    element("p", { class: "title" }, ...(result.facts ? [nodes] : [element("strong", {}, report.title), nodes, report.cluster])),
     element(
       "h1",
       {},
       element("span", { class: "sign", "aria-hidden": "true" }, SIGNS[headline.mark]),
       element("span", {}, headline.text),
     ),
-    // A valid verdict means nothing if no violation could have been observed.
-    result.evidence.vacuous ? null : element("p", { class: "lead" }, verdictSentence(result, report.object === "total-queue")),
-    leadsWithProof(report) ? null : renderFacts(report),
+    copyOf("answer"),
   );
 }
-
-/** Whether the counterexample comes before the facts. Below a pass, it is only an example of what is allowed. */
-const leadsWithProof = ({ result }) => result.headline.mark === "violated" && result.violations.length > 0;
 
 const renderFacts = (report) => element("dl", { class: "facts" }, ...facts(report).flatMap(fact));
 
@@ -62,6 +57,8 @@ function facts(report) {
   const { result, operations } = report;
   const { promise, evidence } = result;
   const facts = [];
+  // A valid verdict means nothing if no violation could have been observed.
+  if (!evidence.vacuous) facts.push(["Checked", verdictSentence(result, report.object === "total-queue")]);
   if (promise) {
     facts.push(["Guaranteed", `${promise.name || promise.condition}, because ${promise.because}.`, promise.reason]);
     if (promise.remedy) facts.push(["Remedy", promise.remedy]);

@@ -7,7 +7,7 @@ use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::databases::settings::table::Counts;
 
 use super::Compared;
-use super::names::{database, group_name, is_counted};
+use super::names::{database, is_counted, shown_group_name};
 use crate::campaigns::compare::Row;
 
 /// Rows that differ only in R and W. R runs down, and W across.
@@ -66,10 +66,14 @@ impl Position {
         if choice.system.behaviour.server.is_some() {
             return Some(position);
         }
+        let is_plain = choice.plain_store().is_some();
         for (setting, value) in choice.system.settings.iter().zip(&choice.values) {
             match setting.option {
-                "read" => position.levels[0].0 = format!("R={value}"),
-                "write" => position.levels[1].0 = format!("W={value}"),
+                "read" | "write" if is_plain => {}
+                "read" => position.levels[0].0 = format!("R = {value}"),
+                "write" => position.levels[1].0 = format!("W = {value}"),
+                // The name of a plain store has its other properties.
+                option if is_plain && option != "rack_aware" => {}
                 _ if *value != setting.default_for(choice.n()) => {
                     position.grid += &format!(", {}", setting.change(*value));
                 }
@@ -90,8 +94,8 @@ impl Position {
             ),
         };
         Self {
-            grid: group_name(row),
-            levels: [(format!("R={r}"), r), (format!("W={w}"), w)],
+            grid: shown_group_name(row),
+            levels: [(format!("R = {r}"), r), (format!("W = {w}"), w)],
             overlaps,
         }
     }

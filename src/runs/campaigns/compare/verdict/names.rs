@@ -4,6 +4,7 @@ use quorate_harness::generator::Mix;
 use quorate_harness::protocol::{Configuration, Setting};
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::workloads::SimulatedDatabase;
 use quorate_knowledge::workloads::name::configuration;
 
 use super::Compared;
@@ -63,6 +64,19 @@ pub(crate) fn group_name(row: &Row) -> String {
     )
 }
 
+/// The same for people, who know plain quorums by their store.
+pub(crate) fn shown_group_name(row: &Row) -> String {
+    let store = row.workload.plain_store().filter(|_| row.build.is_none());
+    store.map_or_else(|| group_name(row), |store| format!("{}, N = {}", store.name(), store.n))
+}
+
+/// The name of a row within that group. The group has named all properties of a plain store but its placement.
+fn shown_row_name(row: &Row) -> String {
+    let name = row_name(row);
+    let store = row.workload.plain_store().filter(|_| !name.contains("rack_aware"));
+    store.map_or(name, |store| store.quorums())
+}
+
 /// The name of a configuration among all, and in a baseline.
 pub fn full_name(row: &Row) -> String {
     match database(row) {
@@ -72,6 +86,12 @@ pub fn full_name(row: &Row) -> String {
 }
 
 impl Compared<'_> {
+    /// The cluster of all rows, if they have the same one.
+    pub fn shared_cluster(&self) -> Option<String> {
+        let mut names = self.plan.rows.iter().map(shown_group_name);
+        names.next().filter(|first| names.all(|name| name == *first))
+    }
+
     pub fn groups(&self) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         for (place, row) in self.plan.rows.iter().enumerate() {
@@ -95,22 +115,28 @@ impl Compared<'_> {
             let (own, others) = (&row.workload, &other.workload);
             (&row.build, &row.size, own.like.is_some())
                 == (&other.build, &other.size, others.like.is_some())
+                && own.database.as_ref().map(SimulatedDatabase::plain_properties)
+                    == others.database.as_ref().map(SimulatedDatabase::plain_properties)
                 && (row.size.is_some() || own.config.n == others.config.n)
                 && (own.like.is_some()
                     || own.real().is_some()
                     || own.config.protocol == others.config.protocol)
         };
         if self.plan.rows.iter().all(is_alike) {
-            row_name(row)
+            shown_row_name(row)
         } else {
-            format!("{}, {}", group_name(row), row_name(row))
+            format!("{}, {}", shown_group_name(row), shown_row_name(row))
         }
     }
 
     /// The name of a configuration in a sentence.
     pub(crate) fn title(&self, place: usize) -> String {
         let row = self.plan.row(place);
-        if database(row).is_some() { self.name(place) } else { full_name(row) }
+        if database(row).is_some() || row.workload.plain_store().is_some() {
+            self.name(place)
+        } else {
+            full_name(row)
+        }
     }
 
     /// The operations, apart from their rate.

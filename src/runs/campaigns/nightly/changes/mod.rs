@@ -31,8 +31,8 @@ const KINDS: [&str; 8] = [
     "more-stale-reads",
     "more-lost-writes",
 ];
-/// A change names at most so many settings as its possible cause.
-const CAUSES_MAX: usize = 3;
+/// A change names at most so many workloads.
+const NAMES_MAX: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -49,6 +49,9 @@ pub struct Change {
     pub direction: Direction,
     /// A clause.
     pub text: String,
+    /// If it is for the worse: the same without its possible causes, for a headline.
+    #[serde(skip)]
+    pub(super) effect: String,
     /// When the night started that it is compared with.
     pub reference: String,
     /// If it is for the worse: its identifier, and when the first such night started.
@@ -163,7 +166,7 @@ fn dropped_workloads(night: &Night, last: &Night) -> Option<Change> {
         direction: Direction::Neither,
         text: format!(
             "unlike last night, this night did not test {}",
-            abridged(&dropped, CAUSES_MAX)
+            abridged(&dropped, NAMES_MAX)
         ),
         reference: last.about.started.clone(),
         id: None,
@@ -171,6 +174,7 @@ fn dropped_workloads(night: &Night, last: &Night) -> Option<Change> {
         status: None,
         reason: None,
         unneeded_entry: None,
+        effect: String::new(),
     })
 }
 
@@ -217,6 +221,7 @@ impl<'n> History<'n> {
             status: None,
             reason: None,
             unneeded_entry: None,
+            effect: String::new(),
         }
     }
 
@@ -231,8 +236,9 @@ impl<'n> History<'n> {
         let mut causes = self.differences(reference);
         causes
             .retain(|cause| LOAD.iter().all(|name| !cause.starts_with(&format!("{name} changed"))));
+        let effect = text.clone();
         if !causes.is_empty() {
-            text += &format!(" ({})", abridged(&causes, CAUSES_MAX));
+            text += &format!(" ({})", causes.join(", "));
         }
         let entry = self.known.and_then(|known| known.0.get(&id));
         let status = match entry {
@@ -246,6 +252,7 @@ impl<'n> History<'n> {
             status: Some(status),
             reason: entry.map(|entry| entry.reason.clone()),
             id: Some(id),
+            effect,
             ..self.change(Direction::Worse, text, reference)
         }
     }
@@ -255,12 +262,11 @@ impl<'n> History<'n> {
         let (old, new) = (other.workload, self.tonight.workload);
         let mut all = Vec::new();
         if let Some((old, new)) = old.profile.as_ref().zip(new.profile.as_ref()) {
-            let names: SortedSet<&String> =
-                old.settings.keys().chain(new.settings.keys()).collect();
+            let [old, new] = [old, new].map(Profile::comparable_settings);
+            let names: SortedSet<&String> = old.keys().chain(new.keys()).collect();
             for name in names {
-                let [before, now] = [old, new].map(|profile| {
-                    profile.settings.get(name).map_or("its default", String::as_str)
-                });
+                let [before, now] = [&old, &new]
+                    .map(|settings| settings.get(name).map_or("its default", String::as_str));
                 all.extend(
                     (before != now).then(|| format!("{name} changed from {before} to {now}")),
                 );

@@ -8,7 +8,7 @@ use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::nemesis::{Change, FaultKind, FaultSchedule};
 use quorate_harness::protocol::{NodeId, Object, Value};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::{notify_once, warn_once};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use quorate_harness::world::{LiveError, World, WorldKind};
 use quorate_knowledge::workloads::RunSpec;
@@ -111,7 +111,7 @@ impl LiveCampaign {
         let election = Election(stall.unwrap_or(0));
         if election.slowness() > 1 {
             let time = show_duration(election.0.next_multiple_of(WRITE_EVERY));
-            warn_once(&format!(
+            notify_once(&format!(
                 "{} took {time} to replace its leader, so its faults are slower and its runs longer",
                 base.name
             ));

@@ -10,7 +10,7 @@ use quorate_checker::{Assessment, Budget, Cancel, Verdict};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sorted::SortedMap;
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::{NOTICE, warn_once};
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::{LiveError, World, WorldKind};
 use quorate_knowledge::workloads::{POWER_FAILURE, RunSpec, Target, earlier};
@@ -200,7 +200,7 @@ impl LiveCampaign {
                     servers,
                 )
             {
-                tracing::warn!("{} lacks some files of its finding: {error:#}", path.display());
+                tracing::warn!(target: NOTICE, "{} lacks some files of its finding: {error:#}", path.display());
             }
         }
         Ok(Some(run))

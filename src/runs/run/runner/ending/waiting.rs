@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::protocol::{Key, NodeId, NodeSet};
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::notify_once;
 use quorate_harness::support::time::Nanos;
 
 use crate::run::runner::phase::Phase;
@@ -80,7 +80,7 @@ impl Waiting {
             format!("; the unknown error `{text}` counts as no response, unless the workload classifies it")
         });
         if !silent.is_empty() || !self.has_read() {
-            warn_once(&format!(
+            notify_once(&format!(
                 "still waiting for {what} to serve a read after the last fault{}",
                 error.unwrap_or_default()
             ));

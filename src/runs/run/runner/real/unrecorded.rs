@@ -3,7 +3,7 @@
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response, classify};
 use quorate_harness::protocol::{Key, NodeId, Value};
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::notify_once;
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
 use quorate_harness::world::World;
 
@@ -19,7 +19,7 @@ pub(super) fn back_off(
     what: &str,
 ) -> Result<(), RunError> {
     if waited > SILENCE_MAX {
-        warn_once(&format!("waiting up to {} for {what}", show_duration(limit)));
+        notify_once(&format!("waiting up to {} for {what}", show_duration(limit)));
     }
     let until = runner.world.now() + (waited / 4).clamp(RECONNECT, SECOND);
     while runner.world.now() < until {

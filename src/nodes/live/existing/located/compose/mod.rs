@@ -16,7 +16,7 @@ use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::{notify_once, warn_once};
 use quorate_knowledge::databases::Database;
 use quorate_knowledge::databases::live::Existing;
 use quorate_platform::os::{IS_LINUX, need_linux};
@@ -77,7 +77,7 @@ fn warn_of_unpublished(cluster: &Recognised) {
     if !IS_LINUX
         && cluster.existing.nodes.iter().any(|node| cluster.ips.get(&node.name) == Some(&node.host))
     {
-        warn_once(
+        notify_once(
             "Docker Desktop only lets clients reach published ports; if the nodes do not answer, add `ports` to their services",
         );
     }
@@ -88,7 +88,7 @@ fn announce(Containers { own, others }: &Containers, search: Search<'_>) {
     for inspected in own {
         let Container { name, is_running, .. } = &inspected.container;
         if inspected.files.len() > 1 {
-            warn_once(&format!("Compose has merged {}", inspected.origin()));
+            notify_once(&format!("Compose has merged {}", inspected.origin()));
         }
         if !is_running && !search.is_inspection {
             warn_once(&format!("the container {name} does not run, so it is not tested"));
@@ -192,7 +192,7 @@ fn await_cluster(project: &Project, started: &Started, search: Search<'_>) -> Re
             ));
         }
         if begun.elapsed() > SILENCE_MAX && !std::mem::replace(&mut has_told, true) {
-            warn_once(&format!("still waiting for the cluster: {why}"));
+            notify_once(&format!("still waiting for the cluster: {why}"));
         }
         last = found.ok();
         sleep(LOOK_EVERY);

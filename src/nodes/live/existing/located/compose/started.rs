@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_harness::support::escape::shell_word;
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedSet;
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::{notify_once, warn_once};
 
 use super::super::Search;
 use super::choice::{Candidate, Role, choose};
@@ -82,7 +82,7 @@ impl Started {
         }
         let services: SortedSet<&str> = own.iter().map(|one| &*one.container.service).collect();
         let names = Vec::from_iter(services.clone()).join(", ");
-        warn_once(&format!(
+        notify_once(&format!(
             "starting the containers of the project ({names}), including any finished jobs; they are stopped again at the end"
         ));
         project.compose_until(
@@ -115,7 +115,7 @@ impl Started {
         let names = |all: &[&Inspected]| {
             all.iter().map(|one| &*one.container.service).collect::<Vec<_>>().join(", ")
         };
-        warn_once(&format!("starting the database ({}) for this question", names(&servers)));
+        notify_once(&format!("starting the database ({}) for this question", names(&servers)));
         if !others.is_empty() {
             warn_once(&format!(
                 "these services are not started, since they could change your data: {}",
@@ -160,7 +160,7 @@ impl Started {
                  this project in the variable COMPOSE_PROJECT_NAME"
             ));
         }
-        warn_once(
+        notify_once(
             "starting the project; its containers and its new volumes are removed at the end",
         );
         let engine = project.engine;
@@ -185,7 +185,7 @@ impl Started {
             if search.is_inspection {
                 return started.with_servers(project, &created, search);
             }
-            warn_once("the project has data, and any of its jobs will run again");
+            notify_once("the project has data, and any of its jobs will run again");
         }
         project.compose_until(&["up", "-d", "--no-recreate"], search.cancel)?;
         Ok(started)

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_harness::support::sorted::SortedSet;
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::{notify_once, warn_once};
 use serde_json::{Value as Json, json};
 
 use super::super::Search;
@@ -161,7 +161,7 @@ impl Helpers {
         let watchdog = Watchdog::start(Path::new("/dev/null"), REMOVE_LATER, &words, &[])
             .map_err(|error| error.to_string())?;
         let mut keeper = Keeper { helpers: self.clone(), renewing: None, watchdog: Some(watchdog) };
-        warn_once(&format!(
+        notify_once(&format!(
             "starting a privileged helper pod of {image} on each host of the database; these are removed at the end"
         ));
         let (begun, failed) =

@@ -11,7 +11,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use quorate_harness::support::text::warn_once;
+use quorate_harness::support::text::notify_once;
 use quorate_harness::support::wording::list;
 use quorate_knowledge::databases::Database;
 use quorate_knowledge::databases::live::DELETE;
@@ -148,7 +148,7 @@ fn ready_pods(kubectl: &Kubectl, name: &str, search: Search<'_>) -> Result<Vec<P
         {
             return Err(format!("{why}; faults need all pods to be ready"));
         }
-        warn_once(&format!("waiting, since {why}"));
+        notify_once(&format!("waiting, since {why}"));
         sleep(Duration::from_secs(1));
     }
 }
@@ -173,7 +173,7 @@ fn check_faults(pod: &Pod, faults: &[&str]) -> Result<(), String> {
                 pod.name()
             ));
         }
-        warn_once(
+        notify_once(
             "the kubelet delays each further restart of a pod, so a kill may last up to five minutes",
         );
     }

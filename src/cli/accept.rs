@@ -1,0 +1,98 @@
+//! `quorate accept`.
+
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use quorate_harness::support::text::read;
+use quorate_harness::support::wording::counted;
+use quorate_output::report::{entry, known_entry};
+use quorate_runs::campaigns::nightly::{Known, Trend};
+use serde_json::json;
+
+use super::Exit;
+use super::files::edit;
+use super::output::OutputArgs;
+
+const EXAMPLES: &str = "Examples:
+  quorate accept nights --known known.toml --reason 'Ticket 4711'
+      later nights with --known known.toml only fail for something else";
+
+/// The file of known findings, if the night had none.
+pub(super) const KNOWN: &str = "known.toml";
+
+/// The reason in a suggested command, which the user should replace.
+pub(super) const UNEXPLAINED: &str = "Known, and not fixed yet.";
+
+#[derive(Debug, Clone, Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct AcceptArgs {
+    /// An archive, whose latest night counts, or the store of a campaign.
+    #[arg(value_name = "DIR")]
+    dir: PathBuf,
+    /// Why they are accepted, such as the number of a ticket.
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+    /// File of known findings and changes, to which they are added.
+    #[arg(long, value_name = "FILE", default_value = KNOWN)]
+    known: PathBuf,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// Adds what has failed the latest night to the known findings. Exits with 1 if something needs an edit by hand.
+pub(super) fn accept(args: &AcceptArgs) -> Result<Exit> {
+    let (dir, path) = (args.dir.display(), args.known.display());
+    ensure!(!args.reason.trim().is_empty(), "--reason is empty; expected why they are accepted");
+    let trend = Trend::read(&[&args.dir])?;
+    let night = trend.nights.last().with_context(|| format!("{dir} has no nights yet"))?;
+    ensure!(
+        night.has_final_names(),
+        "the latest night of {dir} has not ended, so the names of its findings may still change; repeat its command first"
+    );
+    let (mut text, known) = match read(&args.known) {
+        Err(error) if error.kind() == ErrorKind::NotFound => (String::new(), Known::default()),
+        text => (text.with_context(|| format!("cannot read {path}"))?, Known::read(&args.known)?),
+    };
+    let failing = night.seen().filter(|finding| finding.status.fails());
+    let findings =
+        failing.map(|finding| (&finding.id, finding.suggested_rate(), finding.reason.is_some()));
+    let open = night.changes.iter().filter(|change| change.is_open());
+    let changes =
+        open.filter_map(|change| Some((change.id.as_ref()?, None, change.reason.is_some())));
+    let (mut added, mut limited) = (Vec::new(), Vec::new());
+    for (id, rate, was_listed) in findings.chain(changes) {
+        if !known.has(id) && !added.contains(&id) {
+            text = format!("{}\n\n{}\n", text.trim_end(), known_entry(id, &args.reason, rate));
+            added.push(id);
+        } else if was_listed {
+            limited.push(id);
+        }
+    }
+    if !added.is_empty() {
+        edit(&args.known, text.trim_start())?;
+    }
+    let summary = || {
+        let mut out = match added.len() as u64 {
+            0 => format!("Nothing was added to {path}.\n"),
+            count => format!(
+                "{path} now has {}. Commit it, and give each night --known {path}.\n",
+                counted(count, "more item")
+            ),
+        };
+        added.iter().for_each(|id| entry(&mut out, "accepted", id));
+        for id in &limited {
+            let text = format!(
+                "{id} has an entry whose limit was exceeded. Change its `expires` or `max_rate` there."
+            );
+            entry(&mut out, "still open", &text);
+        }
+        out
+    };
+    args.output.print(
+        || json!({ "file": args.known, "accepted": added, "still_open": limited }),
+        summary,
+    )?;
+    Ok(if limited.is_empty() { Exit::AsExpected } else { Exit::NotAsExpected })
+}
