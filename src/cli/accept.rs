@@ -77,8 +77,8 @@ pub(super) fn accept(args: &AcceptArgs) -> Result<Exit> {
         let mut out = match added.len() as u64 {
             0 => format!("Nothing was added to {path}.\n"),
             count => format!(
-                "{path} now has {}. Commit it, and give each night --known {path}.\n",
-                counted(count, "more item")
+                "Added {} to {path}. Give each night --known {path}.\n",
+                counted(count, "item")
             ),
         };
         added.iter().for_each(|id| entry(&mut out, "accepted", id));

@@ -11,7 +11,7 @@ use super::{help, vocabulary};
 
 type AddOptions = fn(Command) -> Command;
 
-const COMMANDS: [(&str, AddOptions); 26] = [
+const COMMANDS: [(&str, AddOptions); 27] = [
     ("run", super::run::RunArgs::augment_args),
     ("check", super::check::CheckArgs::augment_args),
     ("verify", super::verify::VerifyArgs::augment_args),
@@ -27,6 +27,7 @@ const COMMANDS: [(&str, AddOptions); 26] = [
     ("shrink", super::shrink::ShrinkArgs::augment_args),
     ("merge", super::merge::MergeArgs::augment_args),
     ("regress", super::regress::RegressArgs::augment_args),
+    ("accept", super::accept::AcceptArgs::augment_args),
     ("report", super::report::ReportArgs::augment_args),
     ("serve", super::serve::ServeArgs::augment_args),
     ("replay", super::replay::ReplayArgs::augment_args),

@@ -12,7 +12,7 @@ const DATABASES: [&str; 3] = [
 
 /// Only the letters, since outputs wrap and escape their texts in different ways.
 fn letters(text: &str) -> String {
-    text.replace(|c: char| !c.is_alphabetic(), "")
+    text.replace(|c: char| !c.is_alphabetic(), "").to_lowercase()
 }
 
 fn read(shell: &Shell, name: &str) -> String {

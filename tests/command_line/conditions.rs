@@ -79,6 +79,9 @@ fn a_single_condition_determines_the_result() {
             causes.jsonl: invalid: causal is violated on 1 of 3 keys (13 operations on 3 keys in 26 events, jsonl)
 
             not causal on key "k0"
+              process 1  |- A read 1 -| |- B write 2 -|
+              process 2                                 |- C read 2 -| |- D read 1 -|
+
               Let A be process 1's read of 1, from event 3 to event 4,
               and B be process 1's write of 2, from event 5 to event 6,
               and C be process 2's read of 2, from event 7 to event 8,
@@ -87,8 +90,7 @@ fn a_single_condition_determines_the_result() {
               However, C came before D in the same process, so 2 came before 1 for that
                 process. A contradiction.
 
-              process 1  |- A read 1 -| |- B write 2 -|
-              process 2                                 |- C read 2 -| |- D read 1 -|
+            tested       13 operations succeeded, 0 failed, and 0 ended without an outcome.
         "#]],
     );
     check_causes(
@@ -98,6 +100,8 @@ fn a_single_condition_determines_the_result() {
             ? Inconclusive: PRAM on each key, but the order across keys is not checked
 
             causes.jsonl: unknown (13 operations on 3 keys in 26 events, jsonl)
+
+            tested       13 operations succeeded, 0 failed, and 0 ended without an outcome.
         "#]],
     );
     check_causes(
@@ -107,9 +111,11 @@ fn a_single_condition_determines_the_result() {
             ? Inconclusive: only one process read after the last write on 3 of 3 keys
 
             causes.jsonl: unknown: convergence is undecided (13 operations on 3 keys in 26 events, jsonl)
-              key "k0": only one process read after the last write
-              key "k1": only one process read after the last write
-              key "k2": only one process read after the last write
+
+            undecided    key "k0": only one process read after the last write
+                         key "k1": only one process read after the last write
+                         key "k2": only one process read after the last write
+            tested       13 operations succeeded, 0 failed, and 0 ended without an outcome.
         "#]],
     );
 }
@@ -121,9 +127,8 @@ fn only_the_first_violated_keys_are_explained() {
     let out = shell.quorate("check causes.jsonl --condition causal").ends(1).out;
     assert!(out.contains("causes.jsonl: invalid: causal is violated on 15 of 20 keys ("), "{out}");
     assert_eq!(out.matches("not causal on key").count(), 3);
-    let rest = out.split("\nAlso violated on:\n").nth(1).expect("there are more");
-    assert!(rest.starts_with("  key \"k3\"\n"), "{rest}");
-    assert!(rest.contains("  key \"k12\"\n  and 2 keys more\n\nresult "), "{rest}");
+    let rest = out.split("\nAlso violated on: ").nth(1).expect("there are more");
+    assert!(rest.starts_with("key \"k1\", ") && rest.contains(" and 4 more"), "{rest}");
 }
 
 #[test]
@@ -155,8 +160,10 @@ fn weaker_conditions_apply_only_to_registers() {
         ? Inconclusive: the object is not a register
 
         lock.jsonl: unknown: sequential is undecided (1 operation on 1 key in 2 events, jsonl)
-          detected as --model mutex from its functions
-          the object is not a register
+
+        undecided    the object is not a register
+        note         detected as --model mutex from its functions
+        tested       1 operation succeeded, 0 failed, and 0 ended without an outcome.
     "#]]
     .assert_eq(&called.out);
 }
@@ -204,6 +211,8 @@ fn staleness_is_reported_in_versions_and_in_time() {
                            100ms to 1s: 100.00 % (72.25 to 100.00 %) of 10 reads
           delta            1.13ms: how much earlier reads must begin to be atomic
           gamma            1.13ms: how much longer operations must take to be atomic
+
+        tested       210 operations succeeded, 0 failed, and 0 ended without an outcome.
 
         result       ✗ Not linearizable: new-old-inversion, stale-read on 2 of 2 keys
     "#]]

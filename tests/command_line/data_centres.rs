@@ -21,7 +21,7 @@ fn guarantees_within_and_across_data_centres_are_explained() {
     assert!(!text.contains("every read quorum intersects every write quorum"), "{text}");
     let text = explain(&format!("{EVEN} --read LOCAL_QUORUM --write EACH_QUORUM"));
     assert!(
-        text.contains("regularity, because LOCAL_QUORUM reads intersect EACH_QUORUM writes"),
+        text.contains("Regularity, because LOCAL_QUORUM reads intersect EACH_QUORUM writes"),
         "{text}"
     );
     assert!(!text.contains("NOT"), "{text}");

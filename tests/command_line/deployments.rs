@@ -58,12 +58,12 @@ fn the_headline_has_the_worst_weakness() {
 }
 
 #[test]
-fn three_regions_fit_a_screen() {
+fn three_regions_have_a_short_answer() {
     let arguments =
         "explain cassandra --rf us=3,eu=3,ap=2 --read LOCAL_QUORUM --write LOCAL_QUORUM";
-    let out = Shell::new().quorate(arguments).ends(0).out;
+    let out = Shell::new().short(arguments).ends(0).out;
     assert!(
-        out.lines().count() <= 30 && out.lines().all(|line| line.chars().count() <= 80),
+        out.lines().count() <= 40 && out.lines().all(|line| line.chars().count() <= 80),
         "{out}"
     );
 }

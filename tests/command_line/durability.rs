@@ -66,7 +66,7 @@ fn a_value_that_survives_as_a_sibling_is_not_lost() {
     // With this seed, the final reads return the older of two siblings.
     let load = "--nemesis partition --keys 30 --ops 600 --seed 2";
     let out = shell.quorate(&format!("run {cluster} {load} --expect durable")).ends(0).out;
-    assert!(out.starts_with("✓ Durable, as guaranteed"), "{out}");
+    assert!(out.starts_with("✓ Durable: "), "{out}");
 }
 
 #[test]

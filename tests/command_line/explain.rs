@@ -25,43 +25,71 @@ fn quorums_that_do_not_intersect() {
     check(
         "--n 5 --r 2 --w 2 --fail 0.01",
         &expect![[r#"
-            A read can miss the last write; survives any 3 failed nodes
+            R + W = 4 is not greater than N = 5, so a read can miss an acknowledged write
 
-            guaranteed   nothing, because R + W = 2 + 2 = 4 <= N = 5.
-                         This is for a store with version counters, write-back, strict
-                         quorums and no repair. There, each operation needs both quorums.
-                         The table is about each quorum alone.
+            N = 5, R = 2, W = 2           atomic store     last-write-wins store
+            consistency                   no guarantee     eventually consistent
+            reads survive                 3 failed nodes   3 failed nodes
+            writes survive                3 failed nodes   3 failed nodes
+            acknowledged writes survive   not guaranteed   1 lost disk
+
+            In an atomic store, a read writes its value back to W replicas, and a write
+            first asks R replicas for the latest version. A last-write-wins store does
+            neither. Commands assume an atomic store, unless you add --style
+            last-write-wins.
+
+            guaranteed   Nothing, because R + W = 2 + 2 = 4 <= N = 5.
+                         A read can happen to ask only replicas that do not have the last
+                         write yet, and then returns an old value. Nothing repairs a replica
+                         that missed the write.
             remedy       R=4 gives linearizability.
 
-            N = 5, R = 2, W = 2
+                                reads           writes          fewest failures that stop
+                                                                them
+            failures survived   3               3               n1, n2, n3, n4
+            availability        99.99999504 %   99.99999504 %
 
-                                       reads                   writes
-            minimal quorums            10                      10
-            smallest quorum            2                       2
-            failures survived          3                       3
-            availability               99.99999504 %           99.99999504 %
-            expected wait              0.45 x mean latency     0.45 x mean latency
+            data loss    Losing the disks of 2 nodes (such as n1, n2) can lose an
+                         acknowledged write.
+            source       - Gifford 1979; Attiya, Bar-Noy and Dolev 1995; DeCandia et al.
+                           2007
+                         - for its kind of protocol: Gifford 1979; Bailis et al.,
+                           "Probabilistically bounded staleness", 2012
 
-            intersection NOT every read quorum intersects every write quorum: {n1, n2} and
-                         {n3, n4} are disjoint
-                         NOT every two write quorums intersect: {n1, n2} and {n3, n4} are
-                         disjoint
+            Where the facts come from
+            nodes        n1, voter (assumed)
+                         n2, voter (assumed)
+                         n3, voter (assumed)
+                         n4, voter (assumed)
+                         n5, voter (assumed)
+                         Nodes without a state are assumed to be up.
+            settings     replicas=5, R=2, W=2 (given); versions=counters, write_back=true,
+                         sloppy=off, anti_entropy=off, durability=sync-before-ack,
+                         rack_aware=off (the vendor's default)
+
+            The figures of each quorum by itself
+
+                              reads                 writes
+            minimal quorums   10                    10
+            smallest quorum   2                     2
+            availability      99.99999504 %         99.99999504 %
+            expected wait     0.45 x mean latency   0.45 x mean latency
+
+            intersection - NOT every read quorum intersects every write quorum: {n1, n2} and
+                           {n3, n4} are disjoint
+                         - NOT every two write quorums intersect: {n1, n2} and {n3, n4} are
+                           disjoint
             stale        a read misses the last write with probability 30.00 %, and all of
                          the last three with 2.70 %, if quorums are random and writes reach
                          no other replica
-
             load         0.4 on the busiest node, at 50 % reads
             capacity     2.5 operations, where a single node handles 1
             contacts     2.00 nodes per operation
             strategy     reads 10 quorums with equal probability
                          writes 10 quorums with equal probability
 
-            warnings
-              - A read from {n1, n2} misses a completed write to {n3, n4}: reads may be
-                stale with any protocol.
-              - Write quorums {n1, n2} and {n3, n4} do not intersect. A coordinator that
-                reads the latest version from a write quorum may choose too low a version,
-                and its write is lost; use a single writer.
+            next         R=4 gives linearizability:
+                         quorate explain --n 5 -r 4 --w 2 --fail 0.01
         "#]],
     );
 }
@@ -77,37 +105,37 @@ fn a_grid_quorum_system() {
             reads        a*b*c + d*e*f
             writes       (a + b + c)*(d + e + f)
 
-                                       reads                   writes
-            minimal quorums            2                       9
-            smallest quorum            3                       2
-            failures survived          1                       2
-            wait, if all are contacted 3ms                     4ms
+                                         reads   writes
+            minimal quorums              2       9
+            smallest quorum              3       2
+            failures survived            1       2
+            wait, if all are contacted   3ms     4ms
 
-            intersection every read quorum intersects every write quorum, in at least 1 node
-                         NOT every two write quorums intersect: {a, d} and {b, e} are
-                         disjoint
-
+            intersection - every read quorum intersects every write quorum, in at least 1
+                           node
+                         - NOT every two write quorums intersect: {a, d} and {b, e} are
+                           disjoint
             load         0.4833 on the busiest node, at 90 % reads
             capacity     2.069 operations, where a single node handles 1
             contacts     2.90 nodes per operation; average latency 4.55ms
             strategy     reads {a, b, c} 50.0 %, {d, e, f} 50.0 %
                          writes 9 quorums with equal probability
-
-            warnings
-              - Write quorums {a, d} and {b, e} do not intersect. A coordinator that reads
-                the latest version from a write quorum may choose too low a version, and its
-                write is lost; read it from a read quorum, or use a single writer.
-              - Possibly only one node in a read quorum of 3 has the last write, so a read
-                must return the highest version. Waiting for all or most responses to match
-                returns stale values or blocks.
-              - Intersecting quorums do not make reads linearizable: during a write, one
-                read may return the new value and a later one the old value. A read must
-                write the value back to a write quorum before returning it.
-              - Intersecting quorums do not order writes: with clock timestamps as versions,
-                clock skew loses acknowledged writes. A coordinator must first read the
-                highest version from a quorum.
-              - Sloppy quorums with hinted handoff may not intersect: the substitute nodes
-                are not part of the quorum.
+            warning      Write quorums {a, d} and {b, e} do not intersect. A coordinator
+                         that reads the latest version from a write quorum may choose too
+                         low a version, and its write is lost; read it from a read quorum,
+                         or use a single writer.
+                         Possibly only one node in a read quorum of 3 has the last write, so
+                         a read must return the highest version. Waiting for all or most
+                         responses to match returns stale values or blocks.
+                         Intersecting quorums do not make reads linearizable: during a
+                         write, one read may return the new value and a later one the old
+                         value. A read must write the value back to a write quorum before
+                         returning it.
+                         Intersecting quorums do not order writes: with clock timestamps as
+                         versions, clock skew loses acknowledged writes. A coordinator must
+                         first read the highest version from a quorum.
+                         Sloppy quorums with hinted handoff may not intersect: the
+                         substitute nodes are not part of the quorum.
         "#]],
     );
 }
@@ -120,45 +148,46 @@ fn search_for_the_best_quorum_system_of_five_nodes() {
          --capacity a=4000/2000,b=2000/1000,c=4000/2000,d=2000/1000,e=4000/2000 \
          --read-fraction 0.9:10,0.8:20,0.7:100,0.6:100,0.5:100,0.4:60,0.3:30,0.2:30,0.1:20",
         &expect![[r#"
-            the best of 181 quorum systems (all expressions in which each node occurs once)
             Every read asks a node that has the last write; survives any 1 failed node
 
             nodes        5: {a, b, c, d, e}
             reads        (a + c)*(b*d + e)
             writes       a*c + (b + d)*e
 
-                                       reads                   writes
-            minimal quorums            4                       3
-            smallest quorum            2                       2
-            failures survived          1                       1
-            expected wait              0.87 x mean latency     0.78 x mean latency
+                                reads                 writes
+            minimal quorums     4                     3
+            smallest quorum     2                     2
+            failures survived   1                     1
+            expected wait       0.87 x mean latency   0.78 x mean latency
 
-            intersection every read quorum intersects every write quorum, in at least 1 node
-                         NOT every two write quorums intersect: {a, c} and {b, e} are
-                         disjoint
-
+            intersection - every read quorum intersects every write quorum, in at least 1
+                           node
+                         - NOT every two write quorums intersect: {a, c} and {b, e} are
+                           disjoint
             load         0.0002016 on the busiest node, at 52.34 % reads on average, over 9
                          read fractions
             capacity     5005 operations
             contacts     2.17 nodes per operation
             strategy     reads {a, e} 50.0 %, {c, e} 16.7 %, {b, c, d} 33.3 %
                          writes {a, c} 54.2 %, {b, e} 22.9 %, {d, e} 22.9 %
-
-            warnings
-              - Write quorums {a, c} and {b, e} do not intersect. A coordinator that reads
-                the latest version from a write quorum may choose too low a version, and its
-                write is lost; read it from a read quorum, or use a single writer.
-              - Possibly only one node in a read quorum of 2 has the last write, so a read
-                must return the highest version. Waiting for all or most responses to match
-                returns stale values or blocks.
-              - Intersecting quorums do not make reads linearizable: during a write, one
-                read may return the new value and a later one the old value. A read must
-                write the value back to a write quorum before returning it.
-              - Intersecting quorums do not order writes: with clock timestamps as versions,
-                clock skew loses acknowledged writes. A coordinator must first read the
-                highest version from a quorum.
-              - Sloppy quorums with hinted handoff may not intersect: the substitute nodes
-                are not part of the quorum.
+            warning      Write quorums {a, c} and {b, e} do not intersect. A coordinator
+                         that reads the latest version from a write quorum may choose too
+                         low a version, and its write is lost; read it from a read quorum,
+                         or use a single writer.
+                         Possibly only one node in a read quorum of 2 has the last write, so
+                         a read must return the highest version. Waiting for all or most
+                         responses to match returns stale values or blocks.
+                         Intersecting quorums do not make reads linearizable: during a
+                         write, one read may return the new value and a later one the old
+                         value. A read must write the value back to a write quorum before
+                         returning it.
+                         Intersecting quorums do not order writes: with clock timestamps as
+                         versions, clock skew loses acknowledged writes. A coordinator must
+                         first read the highest version from a quorum.
+                         Sloppy quorums with hinted handoff may not intersect: the
+                         substitute nodes are not part of the quorum.
+            search       the best of 181 quorum systems (all expressions in which each node
+                         occurs once)
         "#]],
     );
 }
@@ -343,32 +372,48 @@ fn a_database_is_explained_in_its_own_terms() {
             Eventual consistency; a failover can lose acknowledged writes
 
             kafka RF 3 acks=1
-            warning      a failover can lose acknowledged writes
-                         losing one disk can lose acknowledged writes
-            guaranteed   eventual consistency, because a write is acknowledged when only the
+
+            reads survive                 2 failed nodes
+            writes survive                2 failed nodes
+            acknowledged writes survive   no lost disk
+
+            warning      A failover can lose acknowledged writes.
+                         Losing one disk can lose acknowledged writes.
+            guaranteed   Eventual consistency, because a write is acknowledged when only the
                          leader has it.
                          So the next leader can lack the last acknowledged writes. Until the
                          old leader learns of the election, it also acknowledges more
                          writes, which are then rolled back.
-            assumes      - no power failure occurs before a write is on disk; otherwise
-                           nothing is guaranteed
-                         - a node that loses its disk is replaced, not restarted empty;
-                           otherwise nothing is guaranteed
-                         - a majority of the controllers stays up; with --controllers N,
-                           their failures count too
-            remedy       - acks=all gives sequential consistency (one order of writes, but
-                           reads can be stale).
-                         - No setting of Kafka makes it linearizable.
+            assumes      No power failure occurs before a write is on disk.
+                         A node that loses its disk is replaced, not restarted empty.
+                         A majority of the controllers stays up; with --controllers N, their
+                         failures count too.
             caveats      min.insync.replicas only protects writes with acks=all. With fewer
                          replicas in sync, consumers see no new records.
+            remedy       acks=all gives sequential consistency (one order of writes, but
+                         reads can be stale).
+                         No setting of Kafka makes it linearizable.
 
-                               reads  writes  fewest failures that stop them
-            failures survived  2      2       n1, n2, n3
+                                reads   writes   fewest failures that stop them
+            failures survived   2       2        n1, n2, n3
 
             data loss    Losing the disks of 1 node (such as n1) can lose an acknowledged
                          write.
+            source       - Kafka documentation, "Replication", "KRaft"
+                         - for its kind of protocol: Kingsbury on Redis Sentinel and on
+                           MongoDB, 2013; Oki and Liskov, "Viewstamped replication", 1988
 
-            next         This shows the cluster with acks=all:
+            Where the facts come from
+            nodes        n1, voter (assumed)
+                         n2, voter (assumed)
+                         n3, voter (assumed)
+                         Nodes without a state are assumed to be up.
+            settings     replicas=3 (assumed); acks=1 (given); min.insync.replicas=1,
+                         unclean.leader.election.enable=off, flush.messages=unset,
+                         follower-fetching=off (the vendor's default)
+
+            next         acks=all gives sequential consistency (one order of writes, but
+                         reads can be stale):
                          quorate explain kafka --write all
         "#]],
     );

@@ -258,7 +258,7 @@ fn an_unknown_fact_is_inconclusive_until_what_it_names_settles_it() {
 fn the_headline_states_an_assumption_that_decides() {
     check(&[
         ("etcd --failures 1", 0, "assuming that the cluster has 3 nodes"),
-        ("etcd --rf 3 --failures 1", 0, "✓ Meets all requirements required"),
+        ("etcd --rf 3 --failures 1", 0, "✓ Meets all requirements etcd"),
         ("cassandra --nodes 9", 0, "assuming that the data has RF 9"),
         (
             "cassandra --rf 3 --failures 1",

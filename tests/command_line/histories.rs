@@ -48,16 +48,18 @@ fn a_violation_is_explained_with_a_timeline() {
         ✗ Not linearizable: stale-read
 
         stale.edn: invalid (2 operations on 1 key in 4 events, edn)
-          1 key checked by zones, since no value is written twice
 
         stale-read: a read missed a write that had completed before it began
+          process 0  |- A write 1 -|
+          process 1                  |- B read 0 -|
+
           Let A be process 0's write of 1, from event 1 to event 2,
           and B be process 1's read of 0, from event 3 to event 4.
           Then A had returned before B began, so B must find 1 or newer.
           However, B found 0, the value from before the first write. A contradiction.
 
-          process 0  |- A write 1 -|
-          process 1                  |- B read 0 -|
+        method       1 key checked by zones, since no value is written twice
+        tested       2 operations succeeded, 0 failed, and 0 ended without an outcome.
 
         next         This draws the violation:
                      quorate report stale.edn --initial 0 --open
@@ -133,9 +135,7 @@ fn only_the_first_violations_are_explained() {
     shell.write("many.jsonl", keys.concat());
     let called = shell.quorate("check many.jsonl").ends(1);
     assert_eq!(called.out.matches("A contradiction.").count(), 3, "{}", called.out);
-    assert!(
-        called.out.contains("  key 12: stale-read\n  and 7 more keys: 7 stale-read\n\nresult ")
-    );
+    assert!(called.out.contains("  key 12: stale-read\n  and 7 more keys: 7 stale-read\n"));
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn an_exhausted_budget_is_reported_with_remedies() {
     let called = called.ends(2);
     assert!(called.out.contains("unknown: out of steps after "), "{}", called.out);
     for part in ["All events before event ", " open; the last event with none open was "] {
-        assert!(called.out.contains(part), "{}", called.out);
+        assert!(called.flat().contains(part), "{}", called.out);
     }
     let helps = "What helps: a larger --budget, fewer than ";
     assert!(called.out.contains(helps), "{}", called.out);
@@ -205,8 +205,10 @@ fn a_truncated_history_is_checked_up_to_its_end() {
           violation
 
         truncated.jsonl: unknown (2 operations on 1 key in 3 events, jsonl)
-          the file ends in the middle of line 4: checked up to there
-          1 key checked by zones, since no value is written twice
+
+        method       1 key checked by zones, since no value is written twice
+        note         the file ends in the middle of line 4: checked up to there
+        tested       1 operation succeeded, 0 failed, and 0 ended without an outcome.
     "#]]
     .assert_eq(&called.out);
 }
@@ -305,8 +307,10 @@ fn a_history_that_cannot_show_a_violation_is_unknown() {
         ? Inconclusive: nothing was read after it was written
 
         writes.jsonl: unknown (1 operation on 1 key in 2 events, jsonl)
-          nothing was read after it was written
-          1 key checked by zones, since no value is written twice
+
+        method       1 key checked by zones, since no value is written twice
+        note         nothing was read after it was written
+        tested       1 operation succeeded, 0 failed, and 0 ended without an outcome.
     "#]]
     .assert_eq(&called.out);
     let called = shell.quorate("check writes.jsonl --condition causal").ends(2);
@@ -324,13 +328,17 @@ fn stream_gives_the_same_result_as_a_normal_check() {
         for file in std::fs::read_dir(folder).expect("the folder is there") {
             let file = file.expect("it is readable").path().display().to_string();
             let (whole, stream) = (
-                shell.quorate(&format!("check {file}")),
-                shell.quorate(&format!("check {file} --stream")),
+                shell.short(&format!("check {file}")),
+                shell.short(&format!("check {file} --stream")),
             );
             assert_eq!((stream.code, &stream.err), (whole.code, &whole.err));
             let summary = |out: &str| {
-                let engine = |line: &&str| !line.contains(" by ");
-                out.lines().filter(engine).map(str::to_owned).collect::<Vec<_>>()
+                let is_shared = |line: &&str| !line.starts_with("found ");
+                out.lines()
+                    .take_while(is_shared)
+                    .filter(|line| !line.contains(" by "))
+                    .map(str::to_owned)
+                    .collect::<Vec<_>>()
             };
             let (whole, stream) = (summary(&whole.out), summary(&stream.out));
             // With many keys, a stream reports the first few and counts the rest.

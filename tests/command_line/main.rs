@@ -5,6 +5,7 @@ extern crate quorate_test_attribute;
 
 mod after_verdict;
 mod agreement;
+mod answers;
 mod applications;
 #[cfg(unix)]
 mod awkward_names;
@@ -96,12 +97,15 @@ mod shell;
 mod skip;
 #[cfg(target_os = "linux")]
 mod stated_limits;
+mod stories;
 mod sweep;
 mod tables;
 mod time_limit;
 mod transactions;
 mod untested;
 mod versions;
+#[cfg(unix)]
+mod views;
 mod widths;
 mod workloads;
 mod worse_nights;

@@ -238,7 +238,10 @@ fn every_view_of_each_later_night_says_that_an_entry_can_go() {
         let files = ["j.xml", "s.md", "nights/index.html"]
             .map(|view| fs::read_to_string(shell.path(view)).unwrap());
         for view in files.iter().chain([&out]) {
-            assert!(view.contains("undone") && view.contains("linearizability-if"), "{view}");
+            assert!(
+                view.to_lowercase().contains("undone") && view.contains("linearizability-if"),
+                "{view}"
+            );
         }
     }
 }

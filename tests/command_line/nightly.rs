@@ -43,14 +43,14 @@ fn an_interrupted_campaign_is_inconclusive_in_every_output() {
         assert!(headline.ends_with(" of 1,000,000,000 runs"), "{headline}");
         let read = |file: &str| fs::read_to_string(shell.path(file)).expect("it is written");
         let junit = read("t.xml");
-        assert!(junit.contains("<error message=\"Inconclusive: interrupted"), "{junit}");
+        assert!(junit.contains("<error message=\"? Inconclusive: interrupted"), "{junit}");
         assert!(read("t.md").starts_with(&format!("### {headline}\n")), "{}", read("t.md"));
         let result = shell.json("s/result.json");
         assert_eq!(result["headline"]["mark"], "inconclusive");
         assert_eq!(result["as_expected"], Value::Null);
         // The campaign is complete if fewer runs are requested.
         let enough = format!("{CAMPAIGN} --runs 3 --store s");
-        assert!(first_line(&shell.quorate(&enough).ends(0)).starts_with("✓ As expected in "));
+        assert!(first_line(&shell.quorate(&enough).ends(0)).starts_with("✓ Linearizable in "));
     }
 }
 
@@ -72,7 +72,7 @@ fn a_violation_outranks_an_interruption() {
     assert!(first_line(&called).starts_with("✗ "), "{}", called.out);
     assert!(called.out.contains("\nincomplete   interrupted after "), "{}", called.out);
     // Its findings are not shrunk, so their names must not be accepted yet.
-    assert!(called.out.contains("may still change") && !called.out.contains("[[known]]"));
+    assert!(called.flat().contains("may still change") && !called.out.contains("quorate accept"));
 }
 
 #[test]
@@ -99,19 +99,19 @@ fn a_merged_campaign_needs_every_shard() {
         first_line(&shell.quorate(&call).ends(code)).to_owned()
     };
     // With three runs, the fourth shard is empty.
-    assert_eq!(part(1, 3, 0), "✓ As expected in 1 run of shard 1/4");
+    assert_eq!(part(1, 3, 0), "✓ Linearizable in 1 run of shard 1/4");
     part(2, 3, 0);
     part(3, 3, 0);
     assert_eq!(part(4, 3, 2), "? Inconclusive: no runs were requested");
     let expected = "? Inconclusive: 1 of 4 shards is present; missing: 2 to 4";
     assert_eq!(merge("p1 p1", "one", 2), expected);
     let junit = fs::read_to_string(shell.path("one.xml")).expect("it is written");
-    assert!(junit.contains("<error message=\"Inconclusive: 1 of 4 shards"), "{junit}");
+    assert!(junit.contains("<error message=\"? Inconclusive: 1 of 4 shards"), "{junit}");
     let expected = "? Inconclusive: 3 of 4 shards are present; missing: 2";
     assert_eq!(merge("p1 p3 p4", "three", 2), expected);
-    assert_eq!(merge("p1 p2 p3 p4 p2", "all", 0), "✓ As expected in 3 runs");
+    assert_eq!(merge("p1 p2 p3 p4 p2", "all", 0), "✓ Linearizable in 3 runs");
     // A merged store counts as the shards it was made from.
-    assert_eq!(merge("three p2", "again", 0), "✓ As expected in 3 runs");
+    assert_eq!(merge("three p2", "again", 0), "✓ Linearizable in 3 runs");
     // One shard has more runs than the others. Its only run with a power failure is inconclusive.
     assert!(part(1, 9, 2).contains("with the fault `power failure`"));
     let expected = "? Inconclusive: shards 2 to 4 are incomplete: 5 of 9 runs";

@@ -76,9 +76,11 @@ fn queues_are_ordered_or_unordered_by_model() {
         ✗ Not linearizable: contradiction
 
         queue.jsonl: invalid (3 operations on 1 key in 6 events, jsonl)
-          1 key checked by intervals, since each value was added once
 
         contradiction: no order of these operations explains what they returned
+          process 0  |- A enqueue of 1 -| |- B enqueue of 2 -|
+          process 1                                            |- C dequeue of 2 -|
+
           Let A be process 0's enqueue of 1, from event 1 to event 2,
           and B be process 0's enqueue of 2, from event 3 to event 4,
           and C be process 1's dequeue of 2, from event 5 to event 6.
@@ -86,8 +88,8 @@ fn queues_are_ordered_or_unordered_by_model() {
             after A, B: C is due, but the first in the queue is 1;
           So no order explains these results. A contradiction.
 
-          process 0  |- A enqueue of 1 -| |- B enqueue of 2 -|
-          process 1                                            |- C dequeue of 2 -|
+        method       1 key checked by intervals, since each value was added once
+        tested       3 operations succeeded, 0 failed, and 0 ended without an outcome.
 
         next         This draws the violation:
                      quorate report --model queue queue.jsonl --open
@@ -101,7 +103,8 @@ fn queues_are_ordered_or_unordered_by_model() {
     let rejected = shell.quorate("verify queue.jsonl proof.json").ends(1);
     expect![[r#"
         ✗ Rejected: key null: operation 0 has no effect and no result
-          read with --model queue
+
+        read with    --model queue
     "#]]
     .assert_eq(&rejected.out);
 }
@@ -267,16 +270,19 @@ fn total_queues_must_not_lose_or_invent_elements() {
         ✗ Lost or unexpected elements: lost-element
 
         queue.jsonl: invalid (5 operations on 1 key in 10 events, jsonl)
-          1 key checked by counting, since only lost and unwritten values matter
 
         lost-element: acknowledged values were never dequeued, though the queue was
         emptied
+          process 0  |- enqueue of 1 -|
+          process 1                     |- dequeue of nothing -|
+
           Acknowledged: process 0's enqueue of 1, from event 1 to event 2.
           No dequeue returned it, and finally process 1's dequeue of nothing, from event
             9 to event 10 found the queue empty.
 
-          process 0  |- enqueue of 1 -|
-          process 1                     |- dequeue of nothing -|
+        method       1 key checked by counting, since only lost and unwritten values
+                     matter
+        tested       5 operations succeeded, 0 failed, and 0 ended without an outcome.
 
         next         This draws the violation:
                      quorate report --model total-queue queue.jsonl --open
@@ -286,19 +292,26 @@ fn total_queues_must_not_lose_or_invent_elements() {
         ? Inconclusive: not everything was read in the end
 
         queue.jsonl: unknown (4 operations on 1 key in 8 events, jsonl)
-          1 key checked by counting, since only lost and unwritten values matter
 
-          unknown: 1 value never came out, but the queue was not emptied afterwards, so it may still be in it.
-          The first is from process 0's enqueue of 1, from event 1 to event 2.
-          What helps: dequeues until the queue is empty.
-    "#]].assert_eq(&check(&[&put, &taken], 2));
+        unknown: 1 value never came out, but the queue was not emptied afterwards, so it
+        may still be in it. The first is from process 0's enqueue of 1, from event 1 to
+        event 2. What helps: dequeues until the queue is empty.
+
+        method       1 key checked by counting, since only lost and unwritten values
+                     matter
+        tested       4 operations succeeded, 0 failed, and 0 ended without an outcome.
+    "#]]
+    .assert_eq(&check(&[&put, &taken], 2));
     // A dequeue with an unknown outcome may have removed the missing element.
     let doubtful = ["3 invoke dequeue null", "3 info dequeue null"];
     expect![[r#"
         ✓ No lost or unexpected elements
 
         queue.jsonl: valid (6 operations on 1 key in 12 events, jsonl)
-          1 key checked by counting, since only lost and unwritten values matter
+
+        method       1 key checked by counting, since only lost and unwritten values
+                     matter
+        tested       5 operations succeeded, 0 failed, and 1 ended without an outcome.
     "#]]
     .assert_eq(&check(&[&put, &taken, &doubtful, &empty], 0));
     let phantom = ["1 invoke dequeue null", "1 ok dequeue 7"];
@@ -306,13 +319,16 @@ fn total_queues_must_not_lose_or_invent_elements() {
         ✗ Lost or unexpected elements: unwritten-value
 
         queue.jsonl: invalid (3 operations on 1 key in 6 events, jsonl)
-          1 key checked by counting, since only lost and unwritten values matter
 
         unwritten-value: a value was dequeued that was never enqueued
+          process 1  |- dequeue of 7 -|
+
           Let A be process 1's dequeue of 7, from event 5 to event 6.
           No client ever enqueued 7, or its enqueue definitely failed.
 
-          process 1  |- dequeue of 7 -|
+        method       1 key checked by counting, since only lost and unwritten values
+                     matter
+        tested       3 operations succeeded, 0 failed, and 0 ended without an outcome.
 
         next         This draws the violation:
                      quorate report --model total-queue queue.jsonl --open
@@ -333,25 +349,46 @@ fn runs_with_sets_report_elements_instead_of_registers() {
     let output = shell.quorate("run set.toml --seed 1").ends(0).out;
     let output: Vec<&str> = output.lines().take_while(|line| !line.starts_with("run ")).collect();
     expect![[r#"
-        ✓ Weakly regular and convergent, as guaranteed
+        ✓ Weakly regular and convergent under 1 partition
 
-        set: crdt with N = 3, R = 2, W = 2; seed 1; simulated
+        set: simulated crdt with N = 3, R = 2, W = 2; seed 1
+
+        contradiction on key 2: no order of these operations explains what they returned
+          process 4  |- A read of {1} -------------|
+          process 6    |- B add of 1 ----------|
+          process 7      |- C add of 2 ----------|
+          process 8        |- D read of {2} -|
+
+          Consider only 1 and 2.
+          Let A be process 4's read of {1}, from 0.000 ms to 2.466 ms,
+          and B be process 6's add of 1, from 0.000 ms to 1.081 ms,
+          and C be process 7's add of 2, from 0.000 ms to 2.375 ms,
+          and D be process 8's read of {2}, from 0.000 ms to 1.056 ms.
+          Every attempt to order them fails:
+            after C, D, B: A is due, but the set is {1, 2};
+            after B, A, C: D is due, but the set is {1, 2};
+            after C, B: D is due, but the set is {1, 2};
+          So no order explains these results. A contradiction.
 
         found        1 of 5 sets is not linearizable (contradiction). The guarantee
-                     allows that; --details shows an example.
-        guaranteed   strong eventual consistency and weak regularity, because R + W = 2
+                     allows that.
+        guaranteed   Strong eventual consistency and weak regularity, because R + W = 2
                      + 2 = 4 > N = 3, and anti-entropy repairs replicas.
                      The state of replicas only grows, so a read includes every update
                      that completed before it. Concurrent updates have no order: each of
                      two reads may include one that the other lacks.
         expected     promise
-        evidence     360 operations on 5 sets in 344.05ms: 357 succeeded, 3 failed, 0
-                     had an unknown outcome
-                     partition: 1 fault, which overlapped 156 operations
-                     5 of 5 sets were read after the last fault
-        assumes      a node that loses its disk is replaced, not restarted empty;
-                     otherwise nothing is guaranteed
-    "#]]
+        tested       10 clients made 360 operations on 5 sets, and 99 % succeeded.
+                     119 reads overlapped an add to the same set. Every set was read
+                     after the faults.
+        evidence     - 360 operations on 5 sets in 344.05ms: 357 succeeded, 3 failed, 0
+                       had an unknown outcome; 3.7 messages per operation
+                     - partition: 1 fault, which overlapped 156 operations
+        assumes      A node that loses its disk is replaced, not restarted empty.
+        violated     linearizable
+        not violated weakly regular, read your writes, monotonic reads, convergence.
+                     That is no guarantee: it only covers this run, each key by itself,
+                     and clients that stay with one node."#]]
     .assert_eq(&output.join("\n"));
     let run = shell.quorate("run set.toml --seed 1 --json").ends(0).json();
     assert_eq!(run["object"], "set");

@@ -64,9 +64,9 @@ fn protocol_selects_any_protocol_and_rejects_inapplicable_quorums() {
 fn quorums_default_to_a_majority_of_the_nodes() {
     let shell = Shell::new();
     for (options, cluster) in [
-        ("--n 5", "abd N=5 R=3 W=3; seed 1"),
-        ("--n 4 --r 4", "abd N=4 R=4 W=3; seed 1"),
-        ("--protocol lww", "lww N=3 R=2 W=2; seed 1"),
+        ("--n 5", "atomic store, N = 5, R = 3, W = 3; seed 1"),
+        ("--n 4 --r 4", "atomic store, N = 4, R = 4, W = 3; seed 1"),
+        ("--protocol lww", "lww with N = 3, R = 2, W = 2; seed 1"),
         ("--like cassandra --rf 5 --read ONE", "cassandra RF 5 ONE/QUORUM; seed 1"),
     ] {
         let called = shell.quorate(&format!("run {options} --ops 50 --seed 1"));

@@ -15,13 +15,12 @@ fn cells(shell: &Shell, options: &str) -> Vec<Value> {
 
 #[test]
 fn all_quorums_of_three_and_five_replicas_fit_two_grids() {
-    let text =
-        Shell::new().quorate("compare -n 3,5 -r all -w all --rounds 1 --ops 200").ends(0).out;
+    let text = Shell::new().short("compare -n 3,5 -r all -w all --rounds 1 --ops 200").ends(0).out;
     assert!(
         text.lines().count() <= 60 && text.lines().all(|line| line.chars().count() <= 80),
         "{text}"
     );
-    assert!(text.contains("--set write_back=false"), "{text}");
+    assert!(text.contains("last-write-wins"), "{text}");
 }
 
 #[test]
@@ -31,13 +30,13 @@ fn each_cell_has_the_figures_of_its_row_on_the_right_side_of_the_border() {
         (2..=5).zip(["", "--protocol lww", "--set write_back=false", "--protocol lww"])
     {
         let text = shell
-            .quorate(&format!("compare -n {n} -r all -w all {store} {SHORT} --save all.json"))
+            .short(&format!("compare -n {n} -r all -w all {store} {SHORT} --save all.json"))
             .out;
         assert_eq!(text.matches(" ◀").count(), 2, "one cell and the legend: {text}");
         for cell in shell.json("all.json")["cells"].as_array().unwrap() {
             let [r, w] =
                 ["r", "w"].map(|size| cell["configuration"][size].as_u64().unwrap() as usize);
-            let line = text.lines().find(|line| line.starts_with(&format!("R={r} "))).unwrap();
+            let line = text.lines().find(|line| line.starts_with(&format!("R = {r} "))).unwrap();
             assert_eq!(line.split('│').next().unwrap().matches('/').count(), n - r, "{text}");
             let shown = line.split(' ').filter(|word| word.contains('/')).nth(w - 1).unwrap();
             for (shown, times) in shown.split('/').zip(["read_ns", "write_ns"]) {

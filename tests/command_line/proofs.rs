@@ -14,7 +14,7 @@ fn a_counterexample_is_saved_as_a_workload_that_reproduces_it() {
 
     let saved = counterexample["saved"].as_str().expect("a path");
     let run = shell.quorate(&format!("run {saved} --seed 7")).ends(0);
-    let shown = "✗ Not linearizable, as expected: new-old inversion.";
+    let shown = "✗ Not linearizable, as expected: new-old inversion\n";
     assert!(run.out.starts_with(shown), "{}", run.out);
     let run = shell.only_run();
     let replayed = shell.quorate(&format!("replay {run}")).ends(0);

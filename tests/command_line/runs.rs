@@ -26,7 +26,7 @@ fn until_violation_stops_a_run_at_the_first_violation() {
     let called = shell.quorate(loose).ends(1);
     let note =
         "The run was stopped at the first violation; the result covers everything up to then.";
-    assert!(called.out.contains(note), "{}", called.out);
+    assert!(called.flat().contains(note), "{}", called.out);
     let run = shell.only_run();
     let info = shell.json(&format!("{run}/run.json"));
     assert_eq!(info["status"], "interrupted");
@@ -130,7 +130,7 @@ fn replay_reports_the_first_line_that_differs() {
         "{}",
         replayed.out
     );
-    assert!(replayed.out.contains(&format!("recorded  {line}\n")), "{}", replayed.out);
+    assert!(replayed.out.contains(&format!("recorded     {line}\n")), "{}", replayed.out);
     let replayed = shell.quorate(&format!("replay {run} --json")).ends(1).json();
     assert_eq!((&replayed["same"], &replayed["difference"]["line"]), (&false.into(), &10.into()));
 

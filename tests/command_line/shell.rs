@@ -37,7 +37,7 @@ impl Shell {
         command.args(arguments.split_whitespace()).current_dir(self.dir.path());
         // Keeps the records of running harnesses separate from those of other tests.
         command.env("XDG_STATE_HOME", self.path("state"));
-        // What fits a screen depends on the findings, so only the tests of screens shorten answers.
+        // Most tests also look at the background of an answer.
         command.env("QUORATE_LINES", "0");
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
@@ -45,7 +45,16 @@ impl Shell {
 
     /// Runs the program; arguments are separated by spaces.
     pub(crate) fn quorate(&self, arguments: &str) -> Called {
-        let output = self.command(arguments).output().expect("it starts");
+        Self::called(&mut self.command(arguments))
+    }
+
+    /// The same with the answer as a user gets it, without its background.
+    pub(crate) fn short(&self, arguments: &str) -> Called {
+        Self::called(self.command(arguments).env_remove("QUORATE_LINES"))
+    }
+
+    fn called(command: &mut Command) -> Called {
+        let output = command.output().expect("it starts");
         Called {
             code: output.status.code(),
             out: String::from_utf8(output.stdout).expect("it prints text"),
@@ -72,6 +81,11 @@ impl Called {
     pub(crate) fn ends(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{self:#?}");
         self
+    }
+
+    /// Standard output in one line, wherever it was wrapped.
+    pub(crate) fn flat(&self) -> String {
+        self.out.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
     /// Standard output, which must be one JSON document.

@@ -280,7 +280,7 @@ fn a_certificate_proves_no_more_than_its_check_and_shows_its_options() {
     shell.write("history", history(&["0 ok write - 1", "1 ok read - 1"]));
     shell.quorate("check history --nil-read any --certificate proof").ends(2);
     let out = shell.quorate("verify history proof").ends(2).out;
-    assert!(out.ends_with("read with --nil-read any\n"), "{out}");
+    assert!(out.ends_with("read with    --nil-read any\n"), "{out}");
 }
 
 #[test]

@@ -121,7 +121,7 @@ def galera() -> Iterator[Servers]:
 
 def assert_linearizable(run: Run) -> None:
     assert run.code == 0, run
-    assert "Linearizable, as guaranteed" in run.text, run
+    assert "✓ Linearizable" in run.text, run
 
 
 def assert_refused(called: Called, *parts: str) -> None:

@@ -287,7 +287,7 @@ fn majority_quorums_are_linearizable_under_crashes_and_partitions() {
     let called =
         shell.quorate("run w.toml --world processes --ops 1500 --rate 120 --seed 3").ends(0);
     assert!(called.out.contains("\nfound        every key is linearizable"), "{}", called.out);
-    assert!(called.out.starts_with("✓ Linearizable, as R + W > N"), "{}", called.out);
+    assert!(called.out.starts_with("✓ Linearizable under "), "{}", called.out);
     assert!(called.out.contains("reproduce    quorate run store/"), "{}", called.out);
     let run = shell.only_run();
     let verdict = shell.json(&format!("{run}/verdict.json"));

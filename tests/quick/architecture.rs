@@ -378,7 +378,13 @@ fn only_the_owner_of_files_replaces_a_file_for_a_command() {
 fn only_maud_writes_markup() {
     let src = root().join("src");
     // These insert the program's own style sheets and scripts, its diagrams, escaped JSON, and the XML declaration.
-    let trusted = ["report/ci.rs", "report/frame.rs", "report/html/mod.rs", "serve/page.rs"];
+    let trusted = [
+        "view/junit.rs",
+        "view/markdown.rs",
+        "report/frame.rs",
+        "report/html/mod.rs",
+        "serve/page.rs",
+    ];
     // These write the XML settings of Logback, Hadoop and Maven, which nobody views.
     let settings = ["cassandra/node.rs", "common/hadoop.rs", "common/live/install.rs"];
     let (mut found, mut writers) = (Vec::new(), 0);

@@ -35,14 +35,13 @@ fn answer(judged: &Judged) -> (String, u8) {
 fn each_judgement_has_its_headline() {
     let strict = judged(STRICT, 1);
     assert_eq!((strict.verdict, strict.judgement), (Verdict::Valid, Judgement::Kept));
-    let headline =
-        "✓ Linearizable, as R + W > N with write-back guarantees; no faults were injected";
+    let headline = "✓ Linearizable; no faults were injected";
     assert_eq!(answer(&strict), (headline.to_owned(), 0));
 
     let loose = judged(LOOSE, 1);
     assert_eq!((loose.verdict, loose.judgement), (Verdict::Invalid, Judgement::WeakerByDesign));
     let (headline, code) = answer(&loose);
-    assert!(headline.ends_with("R + W <= N does not guarantee linearizability"), "{headline}");
+    assert!(headline.starts_with("✗ Not linearizable: "), "{headline}");
     assert_eq!(code, 1);
 
     let lucky = judged(&LOOSE.replace("ops = 1000", "ops = 40\nkeys = 40"), 1);
@@ -137,10 +136,7 @@ fn replicas_must_converge_only_with_anti_entropy() {
     let nothing = judged(&text(false), 1);
     assert_eq!(answer(&nothing).1, 2, "{}", nothing.headline);
     let eventual = judged(&text(true), 1);
-    assert_eq!(
-        answer(&eventual),
-        ("✓ Eventually consistent and durable, as guaranteed".to_owned(), 0)
-    );
+    assert_eq!(answer(&eventual), ("✓ Eventually consistent and durable".to_owned(), 0));
     // Judges the history of a cluster without anti-entropy as if it had it.
     let islands = record(&workload(&text(false)), 1);
     let islands = judge(&workload(&text(true)), islands, Budget::GENEROUS, || {});

@@ -124,7 +124,7 @@ fn report_writes_junit_and_markdown() {
     for times in 1..=2 {
         assert_eq!(reports.quorate(&arguments), 0);
         let summary = fs::read_to_string(reports.path("summary.md")).expect("there is a summary");
-        let headline = "### ✓ Linearizable, as R + W > N with write-back guarantees\n";
+        let headline = "### ✓ Linearizable under ";
         assert_eq!(summary.matches(headline).count(), times, "appended: {summary}");
     }
     let junit = fs::read_to_string(reports.path("run.xml")).expect("there is JUnit");

@@ -310,8 +310,7 @@ fn of_model(
     let mut plain = args.clone();
     let (zones, fail) = (take(&mut plain.database.zone), take(&mut plain.figures.fail));
     plain.svg.take_if(|_| !before_0_2());
-    let has_details = args.questions.details || before_0_2();
-    let is_asked = plain.about_quorums().is_some() || has_details || args.system.f.is_some();
+    let is_asked = plain.about_quorums().is_some() || before_0_2() || args.system.f.is_some();
     let is_alike = deployment.topology.nodes.iter().map(|node| &node.name).eq(&workload.node_names);
     let names_nodes = |text: &String| {
         let names = text.split_once('=').map_or("", |(_, names)| names);
@@ -333,7 +332,9 @@ fn of_model(
     {
         (json["r"], json["w"]) = (r.into(), w.into());
     }
-    Ok((figures.filter(|_| is_asked).unwrap_or_default(), json))
+    let mut facts = Facts::default();
+    facts.append_at_most(Rank::Decides.only_if(is_asked), figures.unwrap_or_default());
+    Ok((facts, json))
 }
 
 /// The figures of a workload's quorums, if it has any, and its guarantee with them as JSON. Unless they stand `alone`, they

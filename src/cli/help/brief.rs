@@ -8,7 +8,7 @@ const EXAMPLES_MOST: usize = 3;
 const MARGIN: usize = 26;
 
 /// What the usual options of large commands do, in one line. `--help` has the whole description.
-const SUMMARIES: [(&str, &str); 35] = [
+const SUMMARIES: [(&str, &str); 36] = [
     ("r", "Number of replicas that a read asks"),
     ("w", "Number of replicas that a write waits for"),
     ("like", "Simulate a database: cassandra, kafka, postgres, …"),
@@ -38,7 +38,8 @@ const SUMMARIES: [(&str, &str); 35] = [
     ("baseline", "Fail if slower than in this file of --save"),
     ("html", "Also write a page"),
     ("junit", "Also write the result as JUnit XML"),
-    ("details", "Print all that is known, instead of one screen"),
+    ("details", "Also print the background of the answer"),
+    ("style", "The store behind N, R and W: atomic, last-write-wins"),
     ("model", "The type of the objects, such as register or set"),
     ("format", "The format of the file (default: detected)"),
     ("max-latency", "Limit on the p99 of latency, such as 20ms"),
@@ -49,7 +50,7 @@ const SUMMARIES: [(&str, &str); 35] = [
 /// The usual options of the commands that have many.
 const USUAL: [(&str, &str); 15] = [
     ("run", "n r w system connect rf read write nemesis duration seed details"),
-    ("explain", "n r w from connect nodes rf read write set failures consistency"),
+    ("explain", "n r w style from connect nodes rf read write failures consistency"),
     ("torture", "n r w system connect rf read write time-limit runs archive fail-if-worse"),
     ("compare", "n r w system connect rf read write set rate html baseline"),
     ("recommend", "from connect nodes rf consistency failures max-latency read-fraction html"),

@@ -18,7 +18,10 @@ const TASKS: [(&str, &[&str]); 6] = [
     ("The three jobs", &["explain", "torture", "compare"]),
     ("First steps", &["init", "run", "report"]),
     ("Choose settings", &["recommend", "measure", "probe", "prove"]),
-    ("After a night or a failure", &["shrink", "replay", "regress", "merge", "serve", "calibrate"]),
+    (
+        "After a night or a failure",
+        &["shrink", "replay", "regress", "accept", "merge", "serve", "calibrate"],
+    ),
     ("Check recorded histories", &["check", "verify", "convert"]),
     ("Set up", &["systems", "workloads", "doctor", "certificates", "completions"]),
 ];
@@ -40,7 +43,7 @@ const SUBJECTS: [(&str, &str); 21] = [
         "consistency may_lose_writes failures lose_rack lose_data_centre max_latency percentile max_stale \
          clients_in",
     ),
-    ("Database settings", "rf factors read write pr pw min_insync with set"),
+    ("Database settings", "rf factors read write style pr pw min_insync with set"),
     ("Deployment of a database", "cluster fetch only racks node controllers down"),
     ("Repository", "against accepted accept_all annotations sarif"),
     ("Questions about a database", "restart change"),

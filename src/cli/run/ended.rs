@@ -11,11 +11,11 @@ use quorate_harness::world::{LiveError, WorldKind};
 use quorate_knowledge::explain::Requirements;
 use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::{
-    Contexts, RunReport, TraceBuilder, VerdictFile, counted, entry, first_story, junit,
-    last_faults, stored_answer, wrap,
+    Contexts, RunReport, TraceBuilder, VerdictFile, counted, entry, first_story, junit_of,
+    last_faults, outcomes, stored_answer, wrap,
 };
 use quorate_output::view;
-use quorate_runs::answer::{Answer, Content, Facts, Rank};
+use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::judge::{Headline, Mark, checked_as};
 use quorate_runs::life::Checked;
 use quorate_runs::run::{Cut, Run};
@@ -56,12 +56,11 @@ impl Ended<'_> {
         next::add_to(&mut answer, &|line| {
             if is_bad { self.next(checked, line) } else { self.after_pass(&line) }
         });
+        // The files for CI come before the page, whose drawing may take long.
         let mut summary = answer.clone();
+        summary.facts.table(Rank::Background, outcomes(&verdict));
         summary.facts.append(files(dir, info, workload));
-        summary.facts.append(stored_answer(&verdict).facts.such(&|fact| {
-            matches!(fact.content, Content::Table { .. }) && fact.rank == Rank::Background
-        }));
-        args.ci.write(&junit(&workload.name, &verdict), &view::markdown(&summary));
+        args.ci.write(&junit_of(&workload.name, &verdict, &summary), &view::markdown(&summary));
         let certificate = checked.judged.certificate.clone();
         extra::attempt("drawing", || {
             report::write_into(dir, verdict.clone(), certificate, trace, &contexts)

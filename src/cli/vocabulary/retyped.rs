@@ -5,7 +5,7 @@ use std::path::Path;
 
 use clap::FromArgMatches as _;
 use quorate_harness::support::escape::shell_word;
-use quorate_knowledge::databases::settings::System;
+use quorate_knowledge::databases::settings::{STYLE, System};
 
 use super::line::{Line, Word, option_of};
 use super::translate;
@@ -125,7 +125,9 @@ impl Retyped {
                 _ => Word::option("set", format!("{option}={value}")),
             };
             line.replacing(Some(word), &|name, value| {
-                system.is_same_setting(&super::repeats::as_setting(name, value), new)
+                // A single setting overrides a style, whose other settings must stay.
+                let old = super::repeats::as_setting(name, value);
+                old.0 != STYLE && system.is_same_setting(&old, new)
             })
         })
     }

@@ -312,7 +312,9 @@ fn uncommitted(config: &Configuration, source: &'static str) -> Promise {
              and the next read returns the previous value.",
         )
     };
-    Promise::because("reads return writes that are not yet replicated")
+    let may_lag = config.reads == Reads::AnyUncommitted && !has_all;
+    let lag = if may_lag { "reads may go to a replica that lags, and " } else { "reads " };
+    Promise::because(format!("{lag}return writes that are not yet replicated"))
         .explained(reason, source)
         .only(condition, "reads = \"read-index\"")
 }

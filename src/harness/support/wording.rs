@@ -68,7 +68,7 @@ pub fn all_of(names: &[String]) -> String {
 pub fn sentence(clause: &str) -> String {
     const NAMES: [&str; 6] = ["etcd", "acks", "nodetool", "fsync", "tmpfs", "appendfsync"];
     let first = clause.split(' ').next().unwrap_or_default();
-    let word = first.trim_end_matches(',');
+    let word = first.trim_end_matches([',', ';']);
     let is_word = word.bytes().all(|byte| byte.is_ascii_lowercase()) && !NAMES.contains(&word);
     let start = if is_word { capitalised(clause) } else { clause.to_owned() };
     if clause.is_empty() || clause.ends_with(['.', '?']) { start } else { start + "." }

@@ -1,6 +1,7 @@
 //! The part of a deployment that the simulator can model.
 
 use quorate_harness::protocol::Protocol;
+use quorate_harness::support::wording::list;
 
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::DatabaseConfig;
@@ -77,7 +78,7 @@ impl Deployment {
         let left_out: Vec<&str> =
             left_out.into_iter().filter(|(_, is_there)| *is_there).map(|(what, _)| what).collect();
         let note = (!left_out.is_empty()).then(|| {
-            format!("the simulation has the replicas of one key, without {}; `quorate explain` covers these", left_out.join(", "))
+            format!("the simulation has the replicas of one key, without {}; `quorate explain` covers these", list(&left_out))
         });
         let given =
             topology.such(|node| node.is_member() && node.origins.member != Origin::Assumed).len();

@@ -91,9 +91,19 @@ impl RunSpec {
                 database.choice().assumptions(hazards)
             }
             (Target::Simulated, Some(database)) => return database.choice().assumptions(hazards),
-            (Target::Simulated, None) => Assumption::general(hazards, |hazards| {
-                Some(promise(&self.at_start(&self.config), hazards).condition)
-            }),
+            (Target::Simulated, None) => {
+                let guarantee =
+                    |hazards| Some(promise(&self.at_start(&self.config), hazards).condition);
+                let mut all = Assumption::general(hazards, guarantee);
+                // Plain quorums have one description, whether or not a setting has made them a database.
+                for one in all
+                    .iter_mut()
+                    .filter(|one| one.name == Assumption::DISKS && self.plain_store().is_some())
+                {
+                    one.text = Assumption::REPAIRED_FIRST;
+                }
+                all
+            }
             // Each run of a varied workload has a guarantee of its own.
             (Target::Installed(real) | Target::Existing(Existing { real, .. }), _)
                 if self.varied.is_empty() =>

@@ -15,7 +15,6 @@ mod faults;
 mod frame;
 mod html;
 mod keys;
-pub(crate) mod layout;
 mod nights;
 mod plots;
 mod probe;
@@ -33,6 +32,9 @@ mod staleness;
 mod tested;
 mod text;
 
+pub use crate::view::layout::{
+    command_entry, continued_command, entry, entry_at, set_columns, set_words, wrap,
+};
 pub use calibration::{calibrated, calibrated_json, detection_power};
 pub use campaign::{
     campaign_facts, campaign_json, campaign_junit, campaign_markdown, campaign_text,
@@ -47,7 +49,6 @@ pub(crate) use frame::Head;
 pub(crate) use html::policy_of;
 pub use html::{SpaceTimePicture, Subject, diagram_count, fingerprint, page, page_with, policy};
 pub use keys::{documents_json, keys_json};
-pub use layout::{command_entry, continued_command, entry, entry_at, set_columns, set_words, wrap};
 pub(crate) use nights::trend_policy;
 pub use nights::{NightReport, known_entry, regressions_answer, regressions_junit, trend_page};
 pub use plots::{AxisUnit, Plot, Series, plots};
@@ -65,7 +66,9 @@ pub use recommend::{Background, RecommendationReport, measured_requirements, unm
 pub use repository::Linted;
 pub use required::Required;
 pub(crate) use run::caveats_markup;
-pub use run::{RunReport, cluster, judged, junit, markdown, one_line, stored_answer};
+pub use run::{
+    RunReport, cluster, judged, junit, junit_of, markdown, one_line, outcomes, stored_answer,
+};
 pub use run_gaps::gaps_of_run;
 pub use runs::{ListedRun, href, runs_junit, runs_page};
 pub use spacetime::{Diagram, behind, first_story, script_picture};

@@ -6,7 +6,7 @@ use maud::html;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::nights::{document, tone};
-use super::run::run_case;
+use super::run::{run_case, stored_answer};
 use super::{VerdictFile, caveats_markup, fit, one_line};
 use crate::view::suite;
 
@@ -64,5 +64,11 @@ pub fn runs_page(runs: &[ListedRun]) -> String {
 
 /// The runs as JUnit XML, with one test for each.
 pub fn runs_junit(runs: &[ListedRun]) -> String {
-    suite("runs", &runs.iter().map(|run| run_case(&run.name, &run.result)).collect::<Vec<_>>())
+    suite(
+        "runs",
+        &runs
+            .iter()
+            .map(|run| run_case(&run.name, &run.result, &stored_answer(&run.result)))
+            .collect::<Vec<_>>(),
+    )
 }

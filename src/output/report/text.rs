@@ -11,7 +11,7 @@ use quorate_knowledge::workloads::name::configuration;
 use quorate_knowledge::workloads::{NamedAnomaly, RunSpec, Target};
 use quorate_runs::judge::Hierarchy;
 
-pub(super) use super::layout::{entry, wrap};
+pub(super) use crate::view::layout::{entry, wrap};
 pub use quorate_harness::support::wording::counted;
 
 /// A guarantee with its cause, as a sentence.

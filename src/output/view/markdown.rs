@@ -1,12 +1,13 @@
 //! An answer as Markdown, for a job summary or a design review.
 
+use maud::{PreEscaped, html};
 use quorate_harness::support::escape;
 use quorate_harness::support::wording::capitalised;
 use quorate_runs::answer::{Answer, Content, Fact, Next, Rank};
 
+use super::layout::in_users_words;
 use super::terminal::proof;
 use super::{groups, is_numbered, label_of};
-use crate::report::layout::in_users_words;
 
 /// A section of a job summary. Its background is folded away.
 pub fn markdown(answer: &Answer) -> String {
@@ -15,7 +16,9 @@ pub fn markdown(answer: &Answer) -> String {
     let mut out = document(answer, &essential, 3);
     if !background.is_empty() {
         let details = body(&background, 4).join("\n");
-        out += &format!("\n<details><summary>Details</summary>\n\n{details}\n</details>\n");
+        let folded =
+            html! { details { summary { "Details" } (PreEscaped(format!("\n\n{details}\n"))) } };
+        out += &format!("\n{}\n", folded.0);
     }
     // Another section may be appended.
     out + "\n"

@@ -2,6 +2,7 @@
 //! weakens the verdict.
 
 mod junit;
+pub(crate) mod layout;
 mod markdown;
 mod page;
 mod terminal;

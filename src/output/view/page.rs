@@ -5,8 +5,8 @@ use quorate_harness::support::escape;
 use quorate_runs::answer::{Content, Fact, Facts, Rank};
 use quorate_runs::judge::Mark;
 
+use super::layout::in_users_words;
 use super::{groups, has_header, label_of};
-use crate::report::layout::in_users_words;
 
 /// All that decides or weakens. The rest of a page is its background.
 pub(crate) fn markup(facts: &Facts) -> Markup {

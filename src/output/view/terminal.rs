@@ -3,10 +3,10 @@
 use quorate_harness::support::escape;
 use quorate_runs::answer::{Answer, Content, Fact, Facts, Next, Rank};
 
-use super::{groups, has_header, is_numbered, label_of};
-use crate::report::layout::{
+use super::layout::{
     MARGIN, columns, command_entry, continued_command, entry, entry_at, in_users_words, wrap,
 };
+use super::{groups, has_header, is_numbered, label_of};
 
 /// Below a longer answer, its headline is repeated.
 const SCREEN_LINES: usize = 30;
@@ -150,9 +150,16 @@ fn table(rows: &[Vec<String>]) -> String {
         }
     }
     let Some(last) = widths.pop() else { return String::new() };
-    let needed = widths.iter().sum::<usize>() + (last - GAP).min(LAST_WIDTH_LEAST);
+    let needed =
+        |widths: &[usize]| widths.iter().sum::<usize>() + (last - GAP).min(LAST_WIDTH_LEAST);
+    if needed(&widths) > columns() {
+        for width in &mut widths {
+            *width -= 1;
+        }
+    }
+    let needed = needed(&widths);
     if let Some(first) = widths.first_mut() {
-        *first = first.saturating_sub(needed.saturating_sub(columns())).max(GAP);
+        *first = first.saturating_sub(needed.saturating_sub(columns())).max(GAP - 1);
     }
     let margin: usize = widths.iter().sum();
     let mut out = String::new();

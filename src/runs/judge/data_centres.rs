@@ -218,9 +218,9 @@ pub(super) fn headline(
         pass,
         &match across {
             Condition::NoGuarantee | Condition::WrittenValues => {
-                format!("{local}, as guaranteed; nothing is guaranteed across data centres")
+                format!("{local}, but without a guarantee across data centres")
             }
-            across => format!("{local}, {} across them, as guaranteed", across.adjective()),
+            across => format!("{local}, {} across them", across.adjective()),
         },
     ))
 }

@@ -87,7 +87,8 @@ impl Evidence {
     }
 
     /// The same for a headline, which has no room for many kinds.
-    pub(super) fn faults_in_short(&self) -> String {
+    #[doc(hidden)]
+    pub fn faults_in_short(&self) -> String {
         const KINDS_MAX: usize = 2;
         let counts = || self.faults.values().map(|fault| fault.times).filter(|times| *times > 0);
         if counts().count() > KINDS_MAX {

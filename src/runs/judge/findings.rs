@@ -50,6 +50,13 @@ pub struct Grounds {
     pub(crate) faults: BTreeSet<String>,
 }
 
+impl Grounds {
+    /// The clause of the defect that the headline names.
+    pub fn first_defect(&self) -> Option<&String> {
+        self.defects.first().map(|defect| &defect.clause)
+    }
+}
+
 /// What checking a run found.
 pub(super) struct Findings<'a> {
     /// The faults that took effect, in words.

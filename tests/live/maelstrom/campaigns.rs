@@ -39,7 +39,7 @@ fn a_killed_campaign_continues() {
     let before = rows();
     let runs = before.lines().count() + 2;
     let out = shell.quorate(&format!("torture w.toml --runs {runs} --jobs 2")).ends(0).out;
-    assert!(out.starts_with(&format!("✓ As expected in {runs} runs")), "{out}");
+    assert!(out.starts_with(&format!("✓ Linearizable in {runs} runs")), "{out}");
     assert!(rows().starts_with(&before));
     let out = shell.quorate("torture w.toml --runs 1000 --time-limit 1ms").ends(2).out;
     assert!(out.contains("time limit reached"), "{out}");

@@ -62,7 +62,7 @@ fn plain_quorums_have_levels_racks_advice_and_a_workload() {
         .quorate("explain -n 5 -r quorum -w quorum --racks 3 --lose-rack --html c.html")
         .ends(0)
         .out;
-    assert!(said.contains("N=5 R=3 W=3 (a store with version counters"), "{said}");
+    assert!(said.contains("atomic store, N = 5, R = 3, W = 3"), "{said}");
     shell.quorate("explain -n 5 --racks 2 --lose-rack").ends(1);
     shell.quorate("explain --quorums grid:2x2 --failures 2").ends(1);
     shell.quorate("explain --protocol raft -n 5 --failures 2 --restart").ends(0);

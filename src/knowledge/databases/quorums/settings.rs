@@ -93,8 +93,8 @@ pub(super) static QUORUMS: System = System {
         overruled,
         only_restored: &[VERSIONS.option, WRITE_BACK.option, SLOPPY.option, DURABILITY.option],
         assumes: |choice, topology| {
-            let text = "a replaced, restored or emptied node serves no read until it is repaired";
-            let disks = Assumption::new(Assumption::DISKS, text).or_else(Condition::WrittenValues);
+            let disks = Assumption::new(Assumption::DISKS, Assumption::REPAIRED_FIRST)
+                .or_else(Condition::WrittenValues);
             let anywhere = Assumption::new(
                 "placement",
                 "replicas are placed without regard to racks (otherwise add --with rack_aware)",

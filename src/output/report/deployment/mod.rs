@@ -234,6 +234,11 @@ impl Explained<'_> {
             for (requirement, why) in all.iter_mut().filter(|_| names.len() == usize::from(n)) {
                 let [written, read] =
                     [&names[..w.into()], &names[usize::from(n - r)..]].map(|set| set.join(", "));
+                if *requirement == Requirement::Durability
+                    && why.contains(&*self.review.groups[0].answer.guarantee.promise.because)
+                {
+                    "nothing makes sure that a later read finds them".clone_into(why);
+                }
                 if *requirement == Requirement::Consistency {
                     *why =
                         format!("a write can reach {{{written}}}, and a later read ask {{{read}}}");
@@ -285,10 +290,10 @@ impl Explained<'_> {
         let problems = self.review.problems().filter(|problem| !headline.contains(problem));
         facts.entries(Rank::Decides, "invalid", &problems.collect::<Vec<_>>());
         for (label, start, all) in
-            [("unknown", "Whether", self.unknown()), ("assumed", "That", self.assumed())]
+            [("unknown", "whether", self.unknown()), ("assumed", "that", self.assumed())]
         {
             for Unknown { assumed, remedy, .. } in all {
-                facts.entry(Rank::Weakens, label, &format!("{start} {assumed}; {remedy}."));
+                facts.entry(Rank::Weakens, label, &format!("{start} {assumed}; {remedy}"));
             }
         }
         for part in [self.state(), self.restart(), self.change()] {

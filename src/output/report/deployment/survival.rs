@@ -28,21 +28,29 @@ pub(super) fn overview(answer: &Answer) -> Option<[String; 4]> {
         condition => condition.adjective().to_owned(),
     };
     let further = if tolerance.down.is_empty() { "" } else { "further " };
-    let serves = |sets: &BlockingSets| survived(sets, &format!("{further}failed node"));
+    let serves = |sets: &BlockingSets| survived(sets, tolerance, &format!("{further}failed node"));
     let copies = clients.data.smallest(Domain::Node).map_or(0, <[String]>::len);
     let unmet = Requirements::new(None, true, 0, Vec::new()).unmet(answer);
     // With one copy, the count says it. With more, something other than a lost disk is to blame.
     let is_at_risk =
         copies > 1 && unmet.iter().any(|unmet| unmet.requirement == Requirement::Durability);
-    let kept =
-        if is_at_risk { "not guaranteed".to_owned() } else { survived(&clients.data, "lost disk") };
+    let kept = if is_at_risk {
+        "not guaranteed".to_owned()
+    } else {
+        survived(&clients.data, tolerance, "lost disk")
+    };
     Some([consistency, serves(&clients.reads), serves(&clients.writes), kept])
 }
 
 /// Such as "2 failed nodes, or 1 lost rack".
-fn survived(sets: &BlockingSets, node: &str) -> String {
+fn survived(sets: &BlockingSets, tolerance: &Tolerance, node: &str) -> String {
     let mut text = String::new();
-    for domain in Domain::ALL {
+    // Nobody expects to survive the loss of their only rack.
+    let has_several = |domain: &Domain| {
+        *domain == Domain::Node
+            || tolerance.zones.iter().filter(|zone| zone.domain == *domain).count() > 1
+    };
+    for domain in Domain::ALL.into_iter().filter(has_several) {
         let Some(set) = sets.smallest(domain) else { continue };
         let Some(count) = set.len().checked_sub(1) else {
             return "nothing: they fail now".to_owned();

@@ -5,7 +5,7 @@ use quorate_knowledge::topology::{Node, Role, Topology};
 
 use super::super::chart::svg::{circle, moved, rect, text};
 use super::super::chart::{LETTER, Xy, name_within};
-use crate::report::layout::in_users_words;
+use crate::view::layout::in_users_words;
 
 const GAP: f64 = 12.0;
 /// The room for the name of a box.

@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 use super::chart::svg::{Picture, moved, text};
 use super::chart::{LETTER, THEME};
 use super::frame::{self, Head};
-use super::layout::in_users_words;
 use super::nights::tone;
 use super::{Explained, fingerprint};
+use crate::view::layout::in_users_words;
 
 const STYLE: &str = include_str!("../style/diagram.css");
 const PAGE_STYLE: &str = include_str!("page.css");

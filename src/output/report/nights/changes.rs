@@ -47,12 +47,17 @@ fn lines(night: &Night, only: Option<&str>) -> Vec<Line> {
         let text = match &workload.previous_night {
             _ if night.changes.iter().any(|change| change.workload == workload.name) => continue,
             Some(previous) => format!("nothing since the night of {}", day(previous)),
-            None if night.is_in_archive => {
-                "this is the first night, so there is nothing to compare it with".to_owned()
-            }
+            None if night.is_in_archive => "unknown, since this is the first night".to_owned(),
             None => continue,
         };
-        lines.push(named(&workload.name, Line { label: "changed", text, rank: Rank::Weakens }));
+        lines.push(named(
+            &workload.name,
+            Line {
+                label: "changed",
+                text,
+                rank: Rank::Weakens.only_if(night.headline.exit_code() != 1),
+            },
+        ));
     }
     lines
 }

@@ -41,7 +41,8 @@ impl RunReport<'_> {
         // A violation has its proof. Any other result rests on what the run has seen.
         let rank = Rank::Decides.only_if(!self.is_violated());
         let faults = evidence.faults_in_words();
-        if !headline.text.contains(&faults) {
+        let is_in_headline = headline.mark == Mark::Holds && faults == evidence.faults_in_short();
+        if !faults.is_empty() && !is_in_headline {
             facts.entry(Rank::Decides, "tested", &format!("The run had {faults}."));
         }
         let reads = final_reads.as_ref().filter(|_| !evidence.faults.is_empty());

@@ -31,7 +31,7 @@ use super::{Contexts, Required, downtime};
 use crate::view::{Extent, terminal};
 
 pub(crate) use stored::caveats_markup;
-pub use stored::{junit, markdown, one_line, stored_answer};
+pub use stored::{junit, junit_of, markdown, one_line, outcomes, stored_answer};
 pub(super) use stored::{run_case, stored_facts};
 
 /// What follows the consistency models that a run did not violate.
@@ -226,10 +226,11 @@ impl RunReport<'_> {
         }
         let symptoms = result.symptoms.in_words();
         let loss = self.grounds.map(|grounds| grounds.durability.loss());
+        let in_headline = self.grounds.and_then(Grounds::first_defect);
         // The first caveat names the anomalies.
         for found in caveats.found.iter().skip(usize::from(!result.violations.is_empty())) {
             let is_told = symptoms.contains(found) || loss.as_ref() == Some(found);
-            if !is_told && !result.headline.text.contains(found) {
+            if !is_told && in_headline != Some(found) {
                 facts.entry(rank, FOUND, &sentence(found));
             }
         }

@@ -27,13 +27,25 @@ pub fn stored_answer(result: &VerdictFile) -> Answer {
             facts.add(Rank::Background, proof);
         }
     }
+    // Stored facts lack the caveats that are only background.
+    let mut caveats = Facts::default();
+    caveats.caveats(result.headline.mark, &result.caveats);
+    facts.append_at_most(
+        Rank::Background,
+        caveats.such(&|fact| facts.iter().all(|own| own.content != fact.content)),
+    );
+    facts.table(Rank::Background, outcomes(result));
+    Answer::new(result.headline.clone(), facts)
+}
+
+/// A table of the outcomes of each kind of operation.
+pub fn outcomes(result: &VerdictFile) -> Vec<Vec<String>> {
     let mut rows =
         vec![["operation", "succeeded", "failed", "unknown outcome"].map(str::to_owned).to_vec()];
     for (function, of) in &result.evidence.outcomes {
         rows.push(vec![fit(function), of.ok.to_string(), of.fail.to_string(), of.info.to_string()]);
     }
-    facts.table(Rank::Background, rows);
-    Answer::new(result.headline.clone(), facts)
+    rows
 }
 
 /// What decides or weakens a verdict. Those of earlier releases and of histories have no facts, so their fields stand in.
@@ -80,14 +92,19 @@ fn proof(Counterexample { title, story, timeline }: &Counterexample) -> Content 
 
 /// The result as JUnit XML, with one test.
 pub fn junit(title: &str, result: &VerdictFile) -> String {
-    suite(title, &[run_case(title, result)])
+    junit_of(title, result, &stored_answer(result))
+}
+
+/// The same for a run that has just ended, whose answer has more background than its verdict stores.
+pub fn junit_of(title: &str, result: &VerdictFile, answer: &Answer) -> String {
+    suite(title, &[run_case(title, result, answer)])
 }
 
 /// The test of a run, whose time is virtual if it was simulated.
-pub(in crate::report) fn run_case(title: &str, result: &VerdictFile) -> TestCase {
+pub(in crate::report) fn run_case(title: &str, result: &VerdictFile, answer: &Answer) -> TestCase {
     let name = result.expected.as_ref().map(|expected| format!("expected {expected}"));
     let seconds = result.duration_ns as f64 / 1e9;
-    TestCase::of(&stored_answer(result), (title, name.as_deref().unwrap_or("valid")), seconds)
+    TestCase::of(answer, (title, name.as_deref().unwrap_or("valid")), seconds)
 }
 
 /// The result as Markdown. Texts from a history are escaped, so markup has no effect.
@@ -150,6 +167,6 @@ mod tests {
         let text = markdown("title", &result(&Headline::violated("Not <b>`so`</b>", true)));
         assert!(text.starts_with("### ✗ Not &lt;b>\\`so\\`&lt;/b>\n"), "{text}");
         assert!(text.contains("| read | 3 | 1 | 0 |"), "{text}");
-        assert!(text.contains("````text\na `b` ```c``` <d>\n\\u{1b}[31m."), "{text}");
+        assert!(text.contains("````text\na `b` ```c``` <d>\n  |-|\n\n  \\u{1b}[31m."), "{text}");
     }
 }

@@ -177,9 +177,11 @@ fn with_changes(headline: Headline, changes: &[&Change], fails_if_worse: bool) -
         (open > 1).then(|| format!("; {} for the worse", counted(open - 1, "more change"))),
     );
     match headline.reason() {
-        _ if !fails_if_worse || headline.exit_code() == 1 => {
-            followed_by(headline, &format!("; worse {text}"))
+        // The changes stand directly below a headline that is already full.
+        _ if headline.exit_code() == 1 => {
+            followed_by(headline, &format!("; also worse than {night}"))
         }
+        _ if !fails_if_worse => followed_by(headline, &format!("; worse {text}")),
         Some(why) => Headline::violated(format!("Worse {text}; also inconclusive: {why}"), false),
         None => Headline::violated(format!("Worse {text}"), false),
     }

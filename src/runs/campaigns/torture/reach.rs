@@ -218,7 +218,7 @@ mod tests {
             assert_eq!(headline.exit_code(), if passes { 0 } else { 2 }, "{runs:?}: {headline}");
             if passes {
                 assert!(
-                    headline.text.starts_with(&format!("As expected in {} runs", passed.len()))
+                    headline.text.starts_with(&format!("Linearizable in {} runs", passed.len()))
                 );
                 assert_eq!(
                     headline.text.contains("1 more run was inconclusive"),

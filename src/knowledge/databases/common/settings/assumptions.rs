@@ -31,6 +31,9 @@ impl Assumption {
 
     /// That no node takes part in a quorum without what it has acknowledged.
     pub(crate) const DISKS: &'static str = "disks";
+    /// Its text for plain quorums.
+    pub(crate) const REPAIRED_FIRST: &'static str =
+        "a node that has lost its disk serves no read until it is repaired";
 
     #[doc(hidden)]
     pub const fn new(name: &'static str, text: &'static str) -> Self {

@@ -367,7 +367,7 @@ impl DatabaseSettings<'_> {
     }
 
     /// What a level stands for that [`Self::settings`] shows as a single word, such as
-    /// ` ("plain" is the read level)`. Empty for a pair such as `ONE/ALL`.
+    /// ` reads`. Empty for a pair such as `ONE/ALL`.
     #[doc(hidden)]
     pub fn levels_in_words(&self) -> String {
         if self.has_shared_clock() {
@@ -376,9 +376,13 @@ impl DatabaseSettings<'_> {
         let all = self.system.settings.iter().zip(&self.values);
         let bare =
             all.filter(|(it, _)| it.written.is_empty() && matches!(it.option, "read" | "write"));
-        let words: Vec<String> =
-            bare.map(|(it, value)| format!("\"{value}\" is the {} level", it.option)).collect();
-        if let [only] = &words[..] { format!(" ({only})") } else { String::new() }
+        match bare.collect::<Vec<_>>()[..] {
+            [(level, value)] if self.settings().ends_with(&value.to_string()) => {
+                format!(" {}s", level.option)
+            }
+            [(level, value)] => format!(" (\"{value}\" is the {} level)", level.option),
+            _ => String::new(),
+        }
     }
 
     /// The settings as users of the system write them, such as `QUORUM/ONE`. Defaults are omitted, except for the levels
