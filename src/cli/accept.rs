@@ -16,11 +16,11 @@ use super::files::edit;
 use super::output::OutputArgs;
 
 const EXAMPLES: &str = "Examples:
-  quorate accept nights --known known.toml --reason 'Ticket 4711'
-      later nights with --known known.toml only fail for something else";
+  quorate accept nights --reason 'Ticket 4711'
+      nights with --known known-findings.toml then only fail for something else";
 
 /// The file of known findings, if the night had none.
-pub(super) const KNOWN: &str = "known.toml";
+pub(super) const KNOWN: &str = "known-findings.toml";
 
 /// The reason in a suggested command, which the user should replace.
 pub(super) const UNEXPLAINED: &str = "Known, and not fixed yet.";

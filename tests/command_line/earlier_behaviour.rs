@@ -37,8 +37,11 @@ fn only_a_release_can_be_asked_for_and_the_last_one_is_the_default() {
     for call in
         ["compare --like cassandra --read all --nemesis healthy --dry-run", "explain cassandra"]
     {
-        let [usual, last, second] =
-            ["", "6f2761d", SECOND].map(|compat| shell.quorate_as(compat, call).ends(0).out);
+        let [usual, last, second] = ["", "6f2761d", SECOND].map(|compat| {
+            let mut command = shell.command(call);
+            command.env("QUORATE_COMPAT", compat).env_remove("QUORATE_LINES");
+            String::from_utf8(command.output().unwrap().stdout).unwrap()
+        });
         assert!(usual == last && usual != second, "{call}: {usual}\n{second}");
     }
 }

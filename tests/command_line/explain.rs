@@ -429,10 +429,7 @@ fn the_line_after_the_headline_names_the_configuration() {
             "postgres --nodes 5",
             r#"postgresql 5 nodes primary synchronous_commit=on ("primary" is the read level)"#,
         ),
-        (
-            "etcd --n 1 --read serializable",
-            r#"etcd 1 node serializable ("serializable" is the read level)"#,
-        ),
+        ("etcd --n 1 --read serializable", "etcd 1 node serializable reads"),
         ("redis --write 2", r#"redis 3 nodes primary WAIT 2 ("primary" is the read level)"#),
     ] {
         let called = Shell::new().quorate(&format!("explain {arguments}")).ends(0);

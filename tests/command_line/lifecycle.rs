@@ -172,7 +172,7 @@ fn the_analysis_knows_earlier_data_and_blames_the_step_that_needs_a_remedy() {
                 .quorate(&format!("explain w.toml {options}"))
                 .ends(blamed.is_some().into())
                 .out;
-            assert_eq!(text.contains("Linearizability"), blamed.is_none(), "{text}");
+            assert_eq!(text.to_lowercase().contains("linearizability"), blamed.is_none(), "{text}");
         }
     }
 }

@@ -203,7 +203,7 @@ fn an_answer_has_the_users_word_for_zones() {
     let shell = Shell::new();
     let text = shell.short("explain etcd --nodes 6 --zones 3 --down zone2 --lose-zone").ends(1).out;
     assert!(text.contains("zone1") && !text.contains("rack"), "{text}");
-    let text = shell.quorate("explain cassandra --datacenters 2 --lose-datacenter").ends(1).out;
+    let text = shell.short("explain cassandra --datacenters 2 --lose-datacenter").ends(1).out;
     assert!(
         text.contains("datacenter") && !text.contains("region") && !text.contains("centre"),
         "{text}"

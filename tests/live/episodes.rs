@@ -128,7 +128,7 @@ fn an_audit_says_what_it_did_and_what_it_could_not_do() {
             let shell = raft("none", &format!("time_limit = '1s'\naudit = '{audit}'\n"));
             let called = shell.quorate("run w.toml --seed 1 --nemesis none");
             let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(text.contains("whether the replicas are equal"), "{called:#?}");
+            assert!(text.contains("Whether the replicas are equal"), "{called:#?}");
             assert!(!text.contains("crash with a power failure"), "{text}");
             let kills =
                 if audit == "restart" { "crash in the audit" } else { "no faults were injected" };

@@ -112,7 +112,7 @@ fn a_report_of_100_000_operations_opens() {
 }
 
 #[test]
-fn both_quorums_and_the_guilty_read_are_in_view_at_once() {
+fn both_quorums_and_the_cause_are_in_view_at_once() {
     in_browser(|browser| {
         for (n, r, w) in [(3, 1, 2), (5, 2, 3)] {
             let reports = Reports::new();
@@ -123,10 +123,12 @@ fn both_quorums_and_the_guilty_read_are_in_view_at_once() {
                 browser.open(&page);
                 let used = "[...document.querySelectorAll('.quorum')].map(card => card.querySelectorAll('.used').length)";
                 assert_eq!(browser.value(used), json!([w, r]));
-                browser.until(
-                    "[...document.querySelectorAll('.quorum, .bar.guilty')].map(part => part.getBoundingClientRect())
-                        .every(box => box.bottom <= innerHeight && box.right <= innerWidth)",
-                );
+                for words in ["was acknowledged by {", "heard only from {", "need not overlap"] {
+                    browser.until(&format!(
+                        "[...document.querySelectorAll('p, dd, li')].find(part => part.textContent.includes('{words}'))
+                            .getBoundingClientRect().bottom <= innerHeight"
+                    ));
+                }
             }
         }
     });

@@ -212,7 +212,7 @@ fn a_campaign_says_what_it_has_tested() {
     let out = called.ends(0).out.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [
         "system etcd 3.",
-        "the guarantee does not consider server.max-txn-ops",
+        "warning The guarantee does not consider server.max-txn-ops",
         "checked linearizability in 1 run",
         "faults pause in 1 run",
     ] {

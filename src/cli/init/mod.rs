@@ -20,6 +20,7 @@ use serde_json::json;
 use self::job::{Job, Service, Source};
 use self::subject::Subject;
 use super::Exit;
+use super::accept::KNOWN;
 use super::connect::TlsArgs;
 use super::database::DatabaseArgs;
 use super::output::OutputArgs;
@@ -44,7 +45,6 @@ const EXAMPLES: &str = "Examples:
 /// The files of `examples/`, by their path in the repository.
 const EXAMPLE_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 const WORKLOAD: &str = "quorate.toml";
-const KNOWN: &str = "known-findings.toml";
 const NO_KNOWN_FINDINGS: &str = "# The findings and changes that do not fail the nightly job of Quorate. A night that fails prints their entries.\n";
 
 /// The path and the text of each file that `--examples` writes.

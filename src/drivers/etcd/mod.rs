@@ -132,7 +132,7 @@ impl Guarantees for Etcd {
         if modes.read == SERIALIZABLE {
             return Promise {
                 condition: Condition::Eventual,
-                because: "serializable reads: the node answers from its applied state".into(),
+                because: "any node answers serializable reads from its own state".into(),
                 rule: None,
                 reason: "A node that is isolated, slow or just restarted does not know the \
                          latest commits, and answers from its own state."

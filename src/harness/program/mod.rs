@@ -73,7 +73,7 @@ impl Program {
     pub fn promise(&self) -> Promise {
         Promise {
             condition: self.promised,
-            because: "declared in the workload".to_owned(),
+            because: "the workload declares it".to_owned(),
             rule: None,
             reason: "Quorate does not know how the program works.".to_owned(),
             remedy: String::new(),

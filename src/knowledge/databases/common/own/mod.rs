@@ -119,7 +119,7 @@ fn described(cluster: &Cluster) -> &OwnServer {
 fn declared(spec: &ClusterSpec) -> Promise {
     Promise {
         condition: spec.declared(),
-        because: "declared in the workload".to_owned(),
+        because: "the workload declares it".to_owned(),
         rule: None,
         reason: "Quorate does not know how the server works.".to_owned(),
         remedy: String::new(),
