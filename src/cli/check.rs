@@ -573,7 +573,11 @@ impl<'p> Loading<'p> {
             "{} succeeded, {failed} failed, and {unknown} ended without an outcome.",
             counted(ok, "operation")
         );
-        facts.entry(Rank::Decides.only_if(mark != Mark::Violated), "tested", &text);
+        let rank = Rank::Decides.only_if(mark != Mark::Violated);
+        facts.entry(rank, "tested", &text);
+        if unknown > 0 {
+            facts.entry(rank, "tested", "An operation without an outcome may have taken effect, or not.");
+        }
         facts.append(of_run);
         facts
     }

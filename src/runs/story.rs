@@ -128,10 +128,7 @@ impl Teller<'_> {
             _ => return None,
         };
         let are_plain = cited[..cited.len() - 1].iter().all(|one| one.is(Function::Write));
-        if !(are_plain && read.is(Function::Read) && write.precedes(read))
-            || write.replicas.is_empty()
-            || read.replicas.is_empty()
-        {
+        if !(are_plain && read.is(Function::Read) && write.precedes(read)) {
             return None;
         }
         // The clock of a script only counts its steps.
@@ -143,6 +140,14 @@ impl Teller<'_> {
         let returned = read
             .value
             .map_or("found no value".to_owned(), |old| format!("returned the older value {old}"));
+        let bars: Vec<Bar> = cited.iter().map(Cited::bar).collect();
+        let told = |story, cause| {
+            let account = Explanation { title: String::new(), story, timeline: timeline(&bars) };
+            Story { account: Some(account), cause }
+        };
+        if write.replicas.is_empty() || read.replicas.is_empty() {
+            return Some(told(self.by_coordinators(write, read, [&when, &returned])?, Vec::new()));
+        }
         let shared: NodeSet =
             read.replicas.iter().filter(|node| write.replicas.contains(*node)).collect();
         let only = if shared.is_empty() { " only" } else { "" };
@@ -164,9 +169,30 @@ impl Teller<'_> {
             story.extend(how);
             cause.extend(why);
         }
-        let bars: Vec<Bar> = cited.iter().map(Cited::bar).collect();
-        let account = Explanation { title: String::new(), story, timeline: timeline(&bars) };
-        Some(Story { account: Some(account), cause })
+        Some(told(story, cause))
+    }
+
+    /// A protocol with a leader has no quorum for each operation. Its story names the nodes that the clients asked, and
+    /// those that still had the older value.
+    fn by_coordinators(
+        &self,
+        write: &Cited<'_>,
+        read: &Cited<'_>,
+        [when, returned]: [&str; 2],
+    ) -> Option<Vec<String>> {
+        let [written, asked] =
+            [write.place?, read.place?].map(|place| self.name(self.trace.operations[place].node));
+        let mut story = vec![
+            format!("The {} went to {written}, and was acknowledged.", write.name()),
+            format!("The read began {when}, went to {asked}, and {returned}."),
+        ];
+        let begun = read.op.call_time as Nanos;
+        let behind: NodeSet =
+            (0..self.config.n).filter(|node| self.held(*node, begun) == read.value).collect();
+        if let Some(old) = read.value.filter(|_| !behind.is_empty()) {
+            story.push(format!("When it began, {} still had {old}.", self.set(behind)));
+        }
+        Some(story)
     }
 
     /// Why two quorums may share no replica; `None` if they must.

@@ -364,7 +364,7 @@ impl Explainer<'_> {
         let writer = self.cited.iter().find(|cited| cited.item.action.leaves() == Some(old));
         story.push(match writer {
             Some(writer) => format!(
-                "However, {r} found {old_shown}, and {}, which wrote {old_shown}, had returned \
+                "However, {r} found {old_shown}, the value of {}, which had returned \
                  before {m} began. A contradiction.",
                 writer.name
             ),
@@ -437,8 +437,8 @@ impl Explainer<'_> {
                 format!("Then {shown_x} came before {shown_y}: it is the initial value.")
             } else if let Some((f1, s1)) = precedes(x, y) {
                 format!(
-                    "Then {} ended before {} began, so {shown_x} came before {shown_y}: each was \
-                     written once, so all operations on it are adjacent.",
+                    "Then {} ended before {} began, so {shown_x} came before {shown_y}. Each was \
+                     written only once, so neither can come back.",
                     f1.name, s1.name
                 )
             } else {

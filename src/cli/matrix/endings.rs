@@ -135,7 +135,8 @@ fn assert_agreement(Case { store, promise, clients, ending, code }: Case) -> usi
     for (text, caveat) in
         texts.iter().flat_map(|text| caveats.iter().map(move |caveat| (text, caveat)))
     {
-        assert!(text.contains(caveat), "{store}: no `{caveat}` in {text}");
+        let has_it = text.to_lowercase().contains(&caveat.to_lowercase());
+        assert!(has_it, "{store}: no `{caveat}` in {text}");
     }
     caveats.len()
 }

@@ -189,7 +189,7 @@ impl Tested<'_> {
         for (applies, clause) in [
             (remedy.keeps_acknowledged, " without losses in a failover"),
             (remedy.needs_clocks, " if clocks agree"),
-            (remedy.is_fragile, ", but stop at the first failure"),
+            (remedy.is_fragile, ", but one failed node stops operations"),
         ] {
             words += if applies { clause } else { "" };
         }

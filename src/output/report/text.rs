@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use quorate_harness::promise::Condition;
 use quorate_checker::{Anomaly, Decision, Explanation, Isolation, Verdict};
 use quorate_harness::promise::Promise;
 use quorate_harness::support::sorted::SortedMap;
@@ -16,7 +17,10 @@ pub use quorate_harness::support::wording::counted;
 
 /// A guarantee with its cause, as a sentence.
 pub(super) fn guarantee(promise: &Promise) -> String {
-    format!("{}, because {}.", capitalised(promise.condition.name()), promise.because)
+    // The reason for this guarantee says why there is no stronger one.
+    let only = if promise.condition == Condition::Eventual { "only " } else { "" };
+    let name = capitalised(&format!("{only}{}", promise.condition.name()));
+    format!("{name}, because {}.", promise.because)
 }
 
 /// The name of a workload, followed by the system under test unless the name already says it.

@@ -296,7 +296,7 @@ fn read_sets(nodes: &[NodeId], size: usize, writers: &[NodeId]) -> Vec<Vec<NodeI
 fn write_back(driver: &mut Driver<'_>, [r, w]: [usize; 2]) -> Observed {
     let nodes = driver.nodes.clone();
     if w == 1 {
-        return Ok(skipped("one replica suffices for a write"));
+        return Ok(skipped("that test needs writes that wait for several replicas"));
     }
     if r == nodes.len() {
         return Ok(skipped("a read needs every node"));

@@ -36,11 +36,11 @@ impl Probed {
         match (assessment.conclusion(), self.reads.measured(), self.writes.measured()) {
             (Conclusion::Pass(pass), Some(r), Some(w)) => {
                 let mut text = format!(
-                    "Reads need {} and writes {w}, as the settings allow",
+                    "Reads need {} and writes {w}, as the settings say",
                     counted(r as u64, "replica")
                 );
                 if let Some((experiment, _)) = self.violated(false).next() {
-                    text += &format!("; they also allow that {}", experiment.flaw());
+                    text += &format!(". They allow that {}", experiment.flaw());
                 }
                 Headline::passed(pass, text)
             }

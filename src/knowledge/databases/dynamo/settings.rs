@@ -118,7 +118,7 @@ pub(super) static RIAK: System = System {
         // riak_kv_vnode (delete_mode), riak_kv_app (notfound_ok), and the manual's "Repairing Partitions".
         assumes: |_, _| {
             vec![
-Assumption::new(Assumption::DISKS, "no client reads from a node that was replaced, restored or restarted empty until its partitions are repaired").or_else(Condition::WrittenValues),
+Assumption::new(Assumption::DISKS, "no client reads from a node that was replaced, restored or restarted empty until its data is repaired").or_else(Condition::WrittenValues),
 Assumption::new("repair", "delete_mode is `keep`; otherwise tombstones go after 3 seconds, and a fallback node or a backup can bring deleted data back")]
         },
         upkeep: |choice| {

@@ -13,6 +13,8 @@ use crate::report::text::guarantee;
 
 const STYLES: &str = "In an atomic store, a read writes its value back to W replicas, and a write first asks R replicas for the \
                       latest version. A last-write-wins store does neither.";
+const LOWER_VERSION: &str =
+    " With these quorums, a write to an atomic store can miss the latest version, and lose to an older write.";
 
 pub(in crate::report) fn assumptions(facts: &mut Facts, rank: Rank, all: &[Assumption]) {
     facts.sentences(rank, ASSUMES, &all.iter().map(ToString::to_string).collect::<Vec<_>>());
@@ -107,15 +109,18 @@ impl Explained<'_> {
         if let Some(other) = self.other_style.as_ref().filter(|_| self.has_two_columns()) {
             let stores = Style::ALL.map(|style| format!("{} store", style.name()));
             let mut all = vec![[&[self.subject(group)], &stores[..]].concat()];
-            all.extend(
-                rows.zip(overview(&other.answer)?)
-                    .map(|((name, own), other)| vec![name, own, other]),
-            );
+            let mut theirs = overview(&other.answer)?;
+            // The line on consistency names this condition if it can.
+            if !other.answer.guarantee.needs_clocks() {
+                theirs[3] += ", if clocks agree";
+            }
+            all.extend(rows.zip(theirs).map(|((name, own), other)| vec![name, own, other]));
             facts.table(Rank::Decides, all);
             let choice = format!("--{STYLE} {}", Style::LastWriteWins.name());
+            let loss = if self.too_small().is_some() { LOWER_VERSION } else { "" };
             facts.paragraph(
                 Rank::Decides,
-                &format!("{STYLES} Commands assume an atomic store, unless you add {choice}."),
+                &format!("{STYLES}{loss} Commands assume an atomic store, unless you add {choice}."),
             );
         } else {
             // The line with the guarantee says more about consistency.

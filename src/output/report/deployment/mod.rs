@@ -8,6 +8,7 @@ mod settings;
 mod steps;
 mod survival;
 
+use quorate_knowledge::explain::Unmet;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::{capitalised, sentence};
 use quorate_knowledge::cluster::{Deployment, Unknown};
@@ -58,9 +59,26 @@ impl Explained<'_> {
     pub fn verdict(&self) -> Option<Headline> {
         let conclusion = self.conclusion.as_ref()?;
         let headline = gate::headline(conclusion);
-        let Some((required, why)) = self.weak_consistency() else { return Some(headline) };
-        let text = format!("Not {}: {why}{}", required.adjective(), assuming(conclusion.assumed()));
-        Some(Headline { text, ..headline })
+        let text = match (self.weak_consistency(), self.loses_by_sizes()) {
+            (Some((required, why)), _) => format!("Not {}: {why}", required.adjective()),
+            (None, Some(why)) => format!("Acknowledged writes can be lost: {why}"),
+            (None, None) => return Some(headline),
+        };
+        Some(Headline { text: text + &assuming(conclusion.assumed()), ..headline })
+    }
+
+    /// The clause that the quorums of a plain store need not overlap, if that is why durability is missed, and nothing else is.
+    fn loses_by_sizes(&self) -> Option<String> {
+        let ([group], Some([unmet])) = (&self.review.groups[..], self.answers.unmet.as_deref())
+        else {
+            return None;
+        };
+        let is_caused = |unmet: &Unmet| {
+            unmet.requirement == Requirement::Durability
+                && group.answer.guarantee.promise.condition <= Condition::WrittenValues
+        };
+        let is_plain = self.answers.change.is_none() && self.review.problems().next().is_none();
+        self.too_small().filter(|_| is_plain && !unmet.is_empty() && unmet.iter().all(is_caused))
     }
 
     /// The required consistency and why it is missed, if the settings of the only dataset are too weak for it.
@@ -110,7 +128,7 @@ impl Explained<'_> {
 
     /// Whether the verdict already says that the quorums are too small.
     fn is_refuted_by_sizes(&self) -> bool {
-        self.weak_consistency().is_some() && self.too_small().is_some()
+        self.weak_consistency().is_some() && self.too_small().is_some() || self.loses_by_sizes().is_some()
     }
 
     /// What the input leaves open, and may make the answer wrong.
@@ -226,9 +244,8 @@ impl Explained<'_> {
         for (group, unmet) in self.review.groups.iter().zip(self.answers.unmet.iter().flatten()) {
             all.extend(unmet.iter().map(|unmet| (unmet.requirement, group.about(&unmet.why))));
         }
-        if let (true, Some(PlainStore { n, r, w, .. })) =
-            (self.is_refuted_by_sizes(), self.plain_store())
-        {
+        if let (true, Some(store)) = (self.is_refuted_by_sizes(), self.plain_store()) {
+            let PlainStore { n, r, w, .. } = store;
             let names: Vec<&str> =
                 self.deployment.topology.nodes.iter().map(|node| &*node.name).collect();
             for (requirement, why) in all.iter_mut().filter(|_| names.len() == usize::from(n)) {
@@ -237,7 +254,12 @@ impl Explained<'_> {
                 if *requirement == Requirement::Durability
                     && why.contains(&*self.review.groups[0].answer.guarantee.promise.because)
                 {
-                    "nothing makes sure that a later read finds them".clone_into(why);
+                    if store.has_counters() {
+                        "a later write can lose to an older one"
+                    } else {
+                        "nothing makes sure that a later read finds them"
+                    }
+                    .clone_into(why);
                 }
                 if *requirement == Requirement::Consistency {
                     *why =
@@ -272,7 +294,9 @@ impl Explained<'_> {
                 ))
             }
             (Outcome::Failed(_), Outcome::Passed(_)) => {
-                Some(format!("A last-write-wins store would pass. If yours is one, add {option}."))
+                Some(format!(
+                    "A last-write-wins store would meet these requirements, if its clocks agree. If yours is one, add {option}."
+                ))
             }
             _ => None,
         }

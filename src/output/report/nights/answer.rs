@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use quorate_harness::protocol::{Configuration, Setting};
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::{counted, sentence, some_of};
 use quorate_knowledge::workloads::{Caveats, File};
@@ -180,8 +181,8 @@ impl NightReport<'_> {
         let Some(saved) = self.saved.get(&finding.id) else { return facts };
         let workload =
             File::parse(Path::new(""), &saved.workload).and_then(|file| file.to_simulated_spec());
-        let Story { account, cause } =
-            workload.ok().as_ref().and_then(script_story).unwrap_or_default();
+        let script = workload.ok().filter(|workload| workload.script.is_some());
+        let Story { account, cause } = script.as_ref().and_then(script_story).unwrap_or_default();
         // A script may show several anomalies, of which the story only tells the first.
         let is_told = ["stale-read", "lost-write", "new-old-inversion"]
             .iter()
@@ -189,6 +190,13 @@ impl NightReport<'_> {
         match account.filter(|_| is_told) {
             Some(account) => facts.proof(Rank::Decides, &account),
             None => facts.append(regressions::saved_proof(&saved.finding.counterexample)),
+        }
+        // Shrinking removes nodes, so the example need not have the quorums of the campaign.
+        if let Some(Configuration { n, r, w, protocol, .. }) = script.map(|script| script.config) {
+            let quorums =
+                if protocol.has(Setting::R) { format!(", R = {r}, W = {w}") } else { String::new() };
+            let text = format!("This example is a shrunk run with N = {n}{quorums}.");
+            facts.entry(Rank::Decides, "shrunk", &text);
         }
         facts.entries(Rank::Decides.only_if(is_told), "cause", &cause);
         facts

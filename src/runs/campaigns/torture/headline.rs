@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 
-use quorate_checker::{Assessment, Conclusion, Gap, Pass, Tolerance};
+use quorate_checker::{Anomaly, Assessment, Conclusion, Gap, Pass, Tolerance};
 use quorate_harness::promise::{Condition, data_centre_guarantees};
 use quorate_harness::support::wording::{capitalised, plural};
 use quorate_knowledge::workloads::{Expectation, RunSpec};
@@ -200,6 +200,10 @@ fn violated(tally: &Tally, failures: &[&Group], runs: u64, workloads: &[RunSpec]
     let is_bug = failures.iter().any(|group| group.is_broken_promise);
     let what = if is_bug {
         format!("{}: a guarantee was violated", Headline::accusation(workloads))
+    } else if workloads.iter().all(|workload| workload.expect == Expectation::Linearizable)
+        && failures.iter().all(|group| Anomaly::from_name(&group.finding).is_some())
+    {
+        "Not linearizable".to_owned()
     } else {
         "Not as expected".to_owned()
     };

@@ -10,7 +10,6 @@ use quorate_harness::support::wording::{counted, plural};
 use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec, Target};
 
 use super::caveats::CaveatsOfRuns;
-use super::headline::shown;
 use super::{AssessedRow, Distribution, Metric};
 use crate::experiments::MeasuredQuorums;
 use crate::judge::{Judgement, NO_FAULTS};
@@ -149,13 +148,10 @@ impl Reach {
         match (sum(|runs| runs.with_losses), sum(|runs| runs.with_anomalies)) {
             (0, 0) => {}
             (0, runs) => {
-                text += &format!("; {} had anomalies that the settings allow", shown(runs));
+                text += &format!("; {runs} of them had anomalies that the settings allow");
             }
             (runs, _) => {
-                text += &format!(
-                    "; {} lost acknowledged writes, which the settings allow",
-                    shown(runs)
-                );
+                text += &format!("; {runs} of them lost acknowledged writes, which the settings allow");
             }
         }
         if let runs @ 1.. = sum(|runs| runs.inconclusive) {

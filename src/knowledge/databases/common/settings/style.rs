@@ -60,6 +60,11 @@ impl PlainStore {
         Self { n, r: properties.r, w: properties.w, properties }
     }
 
+    /// Whether a write asks replicas for the latest version, and takes the next one.
+    pub fn has_counters(&self) -> bool {
+        self.properties.versions == Versions::Counters
+    }
+
     /// Such as "last-write-wins store", or "atomic store without write-back".
     pub fn name(&self) -> String {
         let QuorumStore { versions, writes_back, is_sloppy, repair, syncs, .. } = self.properties;
