@@ -1,4 +1,4 @@
-//! Explains large deployments, as whole processes.
+//! Explains large deployments and recommends settings, as whole processes.
 
 use std::fmt::Write;
 use std::process::{Command, Stdio};
@@ -142,5 +142,25 @@ fn runbook(c: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, explain, repository, runbook);
+/// The largest searches of `recommend`, each of which should end within five seconds.
+fn recommend(c: &mut Criterion) {
+    let mut group = c.benchmark_group("recommend");
+    group.sample_size(10);
+    for arguments in [
+        "-n 7",
+        "cassandra --rf 7 --consistency eventual --max-stale 0.3% --keys 1000",
+        "dynamo --rf 5 --consistency eventual --max-stale 0.002 --read-fraction 0.1",
+        "mongodb --rf 7 --consistency eventual",
+        "riak --rf 7 --consistency weakly-regular",
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        command.arg("recommend").args(arguments.split(' ')).stdout(Stdio::null());
+        group.bench_function(arguments, |b| {
+            b.iter(|| assert!(command.status().expect("it starts").success()));
+        });
+    }
+    group.finish();
+}
+
+criterion_group!(benches, explain, repository, runbook, recommend);
 criterion_main!(benches);

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{QUORATE, Server, TURNS, efficiency, free_port, report, require, shell};
+use super::{QUORATE, Server, TURNS, efficiency, free_port, hold, report, shell};
 
 const OPENED: &str = "java.io java.lang java.lang.reflect java.nio java.util java.util.concurrent \
                       java.util.concurrent.atomic jdk.internal.misc jdk.internal.ref sun.nio.ch";
@@ -115,7 +115,13 @@ fn measure(dir: &Path, port: u16, connections: &str, flag: &str) {
         let what = format!("Cassandra, {connections}, {name}, per CPU second");
         let pairs: Vec<_> = (0..TURNS).map(turn).collect();
         report(&what, "latte", &pairs);
-        require(&what, &pairs, 1.0);
+        let row = match (flag, name) {
+            ("", "saturated") => "the same without `--multiplex`",
+            ("", _) => continue,
+            (_, "saturated") => "Cassandra 5.0.9 with `--multiplex`",
+            _ => "Cassandra with `--multiplex`, operations per CPU second",
+        };
+        hold(&what, &pairs, row);
     }
     let json =
         |command: String| serde_json::from_str::<Value>(&shell(dir, &command)).expect("it is JSON");

@@ -20,6 +20,7 @@ use serde_json::Value;
 
 /// Turns of each tool, of which the median counts. The weekly trend fails after six misses in a row.
 const TURNS: usize = 6;
+const MANUAL: &str = include_str!("../../docs/measurements.md");
 const QUORATE: &str = env!("CARGO_BIN_EXE_quorate");
 const POSTGRESQL: &str = "/usr/lib/postgresql/15/bin";
 /// PostgreSQL refuses to run as root.
@@ -125,8 +126,11 @@ fn report(what: &str, peer: &str, pairs: &[(f64, f64)]) {
     );
 }
 
-/// Tells the weekly trend in how many turns Quorate has reached this share of the peer's figure.
-fn require(what: &str, pairs: &[(f64, f64)], least: f64) {
+/// Tells the weekly trend in how many turns Quorate has reached the lowest ratio that a row of the manual reports.
+fn hold(what: &str, pairs: &[(f64, f64)], row: &str) {
+    let line = MANUAL.lines().find(|line| line.starts_with(&format!("| {row}")));
+    let least = line.and_then(|line| line.rsplit_once('(')?.1.split_once(" to ")?.0.parse().ok());
+    let least: f64 = least.expect("the manual has this row, with a range of ratios");
     let reached = pairs.iter().filter(|(own, other)| *own >= least * other).count();
     println!(
         "measured: {what}: {reached} of {}; turns with a ratio of {least} or more",
@@ -154,12 +158,15 @@ fn redis(dir: &Path) {
     let recording = format!(
         "{QUORATE} run --connect redis://127.0.0.1:{port} --read any --record-only --clients 50 --keys 1000 --rate 1M --ops 500k --quiet"
     );
-    for (name, own) in [("compare", own), ("run --record-only", recording)] {
+    for (name, own, row) in [
+        ("compare", own, "Redis 7.0, operations per CPU second"),
+        ("run --record-only", recording, "the same with `run --record-only`"),
+    ] {
         let turn = |_| (efficiency(dir, &own, &operations), efficiency(dir, &peer, &operations));
         let (what, pairs): (_, Vec<_>) =
             (format!("Redis, {name}, per CPU second"), (0..TURNS).map(turn).collect());
         report(&what, "redis-benchmark", &pairs);
-        require(&what, &pairs, 0.9);
+        hold(&what, &pairs, row);
     }
     let turn = |clients: u32, count: usize| {
         let own = format!(
@@ -245,11 +252,10 @@ fn postgresql(dir: &Path) {
         peer("off", "-c 16 -T 6"),
     ];
     let turn = |_| commands.each_ref().map(|command| efficiency(dir, command, &operations)).into();
-    report(
-        "PostgreSQL, operations per CPU second",
-        "pgbench",
-        &(0..TURNS).map(turn).collect::<Vec<_>>(),
-    );
+    let (what, pairs): (_, Vec<_>) =
+        ("PostgreSQL, operations per CPU second", (0..TURNS).map(turn).collect());
+    report(what, "pgbench", &pairs);
+    hold(what, &pairs, "PostgreSQL 15, operations per CPU second");
     let (mut reads, mut writes) = (Vec::new(), Vec::new());
     for _ in 0..TURNS {
         let json = shell(dir, &own("on", "--clients 4 --rate 500 --duration 3s --warm-up 0s"));

@@ -576,7 +576,11 @@ impl<'p> Loading<'p> {
         let rank = Rank::Decides.only_if(mark != Mark::Violated);
         facts.entry(rank, "tested", &text);
         if unknown > 0 {
-            facts.entry(rank, "tested", "An operation without an outcome may have taken effect, or not.");
+            facts.entry(
+                rank,
+                "tested",
+                "An operation without an outcome may have taken effect, or not.",
+            );
         }
         facts.append(of_run);
         facts

@@ -24,6 +24,9 @@ pub(super) use own::{is_server_file, refuse_lists};
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
 pub(super) struct DatabaseArgs {
+    /// Of the lists of read and write levels, the only combinations that count; empty for all.
+    #[arg(skip)]
+    pub(super) pairs: Vec<[String; 2]>,
     /// Replication factor, in total or per data centre, such as dc1=3,dc2=3 (default: the number of nodes if that is given, and otherwise 3).
     #[arg(long, value_name = "N")]
     pub(super) rf: Option<Replication>,

@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
 use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::cluster::Unknown;
 use quorate_knowledge::databases::settings::{DatabaseConfig, STYLE, Style};
 use quorate_knowledge::explain::{
     Asked, Conclusion, Lint, Options, Question, Review, Search, Unmet,
@@ -16,7 +17,7 @@ use quorate_output::report::{
 };
 use quorate_output::view::Extent;
 use quorate_runs::answer::{Answer, Facts, Rank};
-use quorate_runs::campaigns::recommend::{Candidate, rank};
+use quorate_runs::campaigns::recommend::{Candidate, Contest};
 use quorate_runs::judge::gate;
 
 use super::Exit;
@@ -27,7 +28,7 @@ use super::next::{self, Next, for_files, for_gate, for_remedy, for_zones};
 use super::output::{OutputArgs, completed};
 use super::question::under_faults;
 use super::repository::{RepositoryArgs, Shown};
-use super::requirements::{RequirementArgs, share, simulate};
+use super::requirements::{RequirementArgs, Simulation, share};
 use super::vocabulary::Retyped;
 
 /// The questions about a database beyond what holds.
@@ -219,13 +220,13 @@ impl QuestionArgs {
         self.html.as_ref().map_or(Ok(()), |path| path.write(&drawn.page(answer)))
     }
 
-    /// Adds what each group misses in a simulation. Returns whether that was complete.
+    /// Adds what each group misses in a simulation, and returns what stays unknown; `None` if it was stopped.
     fn simulate(
         &self,
         review: &Review,
         circumstances: &Circumstances<'_>,
         unmet: &mut [Vec<Unmet>],
-    ) -> Result<bool> {
+    ) -> Result<Option<Vec<Unknown>>> {
         let groups = review.groups.iter().enumerate().filter(|(_, group)| !group.is_only_needed);
         let (places, candidates): (Vec<usize>, Vec<Candidate>) = groups
             .filter_map(|(place, group)| Some((place, Candidate::of(&group.answer, Vec::new())?)))
@@ -233,21 +234,31 @@ impl QuestionArgs {
             .filter(|(_, candidate)| candidate.untimed().is_none())
             .unzip();
         if candidates.is_empty() {
-            return Ok(true);
+            return Ok(Some(Vec::new()));
         }
-        let all = self.requirements.all(circumstances.reads)?;
-        let plan = self.requirements.plan(&candidates, circumstances.reads)?;
-        let comparison =
-            simulate(&(&plan).into(), "simulating", Interrupt::listen()?, circumstances.output)?;
-        if comparison.is_interrupted {
-            return Ok(false);
+        let requirements = &self.requirements.all(circumstances.reads)?;
+        let plan = &self.requirements.plan(&candidates, circumstances.reads)?;
+        let zone = self.requirements.clients_in.as_deref();
+        let contest = Contest { candidates: &candidates, plan, requirements, zone };
+        let simulation =
+            Simulation { interrupt: Interrupt::listen()?, output: circumstances.output };
+        let comparison = simulation
+            .run(&plan.into(), "simulating", &|results| contest.with_unknowns(results))?;
+        let mut unknowns = Vec::new();
+        for ((standing, candidate), place) in
+            contest.standings(&comparison).iter().zip(&candidates).zip(places)
+        {
+            unmet[place].extend(unmet_in_simulation(standing, candidate, requirements));
+            unknowns.extend(standing.entry.unknown.iter().map(|missed| {
+                let question = format!(
+                    "the limit on {} is met: {}",
+                    missed.name(),
+                    standing.uncertainty(*missed)
+                );
+                Unknown::opaque(question, "raise --rounds, or choose a limit that is further away")
+            }));
         }
-        let clients_in = self.requirements.clients_in.as_deref();
-        for one in rank(&candidates, &plan, &comparison, &all, clients_in) {
-            let missed = unmet_in_simulation(&one, &candidates[one.candidate], &all);
-            unmet[places[one.candidate]].extend(missed);
-        }
-        Ok(true)
+        Ok((!comparison.is_interrupted).then_some(unknowns))
     }
 
     /// What is required, in words.
@@ -330,10 +341,12 @@ impl QuestionArgs {
         };
         let mut answers = deployment.answers(review, &question, asked).map_err(Error::msg)?;
         if let Some(unmet) = answers.unmet.as_mut().filter(|_| self.requirements.needs_simulation())
-            && !self.simulate(review, circumstances, unmet)?
         {
-            super::print_aside("? Inconclusive: stopped before the simulation was complete");
-            return Ok(Exit::Unknown);
+            let Some(undecided) = self.simulate(review, circumstances, unmet)? else {
+                super::print_aside("? Inconclusive: stopped before the simulation was complete");
+                return Ok(Exit::Unknown);
+            };
+            answers.undecided = undecided;
         }
         if let Some(path) = &self.save {
             let Some(runbook) = answers.change.as_ref().and_then(|it| it.runbook.as_ref()) else {

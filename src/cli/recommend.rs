@@ -16,10 +16,11 @@ use quorate_runs::campaigns::compare::{
     Benchmark, Comparison, ComparisonPlan, FaultScenario, Length, Rates,
 };
 use quorate_runs::campaigns::recommend::{
-    Candidate, Ranked, Recommendation, Requirements, candidates_of, rank,
+    Candidate, Contest, Ranked, Recommendation, Requirements, Standing, candidates_of, rank,
 };
 
 use super::Exit;
+use super::compare::more_rounds;
 use super::compare::{MeasuringArgs, measure_levels};
 use super::database::{DatabaseArgs, all_settings};
 use super::files::{Kind, OutputFile};
@@ -27,7 +28,7 @@ use super::interrupt::Interrupt;
 use super::next::for_requirements;
 use super::output::{CiArgs, OutputArgs, completed};
 use super::question::{Given, Sizes};
-use super::requirements::{RequirementArgs, simulate};
+use super::requirements::{RequirementArgs, Simulation};
 
 const EXAMPLES: &str = "Examples:
   quorate recommend -n 5 --failures 2
@@ -55,6 +56,8 @@ Exit codes: 0 some settings meet all requirements, 1 none do, 2 inconclusive.";
 
 /// The number of settings that are simulated with faults, and shown.
 const FINALISTS: usize = 8;
+/// So many of those stay if all fail, since the answer may name them as the closest.
+const NEAREST: usize = 3;
 /// The operations of all settings together in the simulation that selects these.
 const PRESELECTION_OPS: u64 = 40_000;
 
@@ -128,60 +131,101 @@ impl RecommendArgs {
         Ok(benchmark)
     }
 
-    /// Simulates the most promising candidates, and then the next ones, until some meet all requirements or no other
-    /// can.
+    fn contest<'c>(
+        &'c self,
+        candidates: &'c [Candidate],
+        plan: &'c ComparisonPlan,
+        requirements: &'c Requirements,
+    ) -> Contest<'c> {
+        Contest { candidates, plan, requirements, zone: self.requirements.clients_in.as_deref() }
+    }
+
+    /// One short round without faults. Returns the candidates that may still be best, and all others.
+    fn preselect(
+        &self,
+        all: &[Candidate],
+        requirements: &Requirements,
+        simulation: Simulation,
+    ) -> Result<[Vec<Candidate>; 2]> {
+        let plan = ComparisonPlan {
+            conditions: vec![FaultScenario::Healthy],
+            rounds: 1,
+            ..self.requirements.plan(all, requirements.reads)?
+        };
+        let mut short = self.with_load(&plan)?;
+        if let ops @ ..1000 = PRESELECTION_OPS / all.len() as u64
+            && Release::asked() > Release::Fifth
+        {
+            // The usual rate would fall with the number of operations.
+            if short.rates == Rates::Usual {
+                short.rates = Rates::These(vec![short.usual_rate(&short.rows[0])]);
+            }
+            short.length = Length::Operations;
+            short.rows.iter_mut().for_each(|row| row.workload.clients.ops = ops.max(100));
+        }
+        let comparison = simulation.run(&short, "preselecting", &|_| Vec::new())?;
+        let places = self.contest(all, &plan, requirements).preselect(&comparison);
+        Ok(places.map(|places| places.into_iter().map(|place| all[place].clone()).collect()))
+    }
+
+    /// Simulates the most promising candidates, and then the next ones, until the best is known.
     fn finalists(
         &self,
-        mut all: Vec<Candidate>,
+        all: &[Candidate],
         requirements: &Requirements,
-        interrupt: Interrupt,
+        simulation: Simulation,
     ) -> Result<Finalists> {
-        let (zone, reads) = (self.requirements.clients_in.as_deref(), requirements.reads);
-        if all.len() > FINALISTS {
-            // One round without faults is enough to tell which are worth a closer look first.
-            let first = ComparisonPlan {
-                conditions: vec![FaultScenario::Healthy],
-                rounds: 1,
-                ..self.requirements.plan(&all, reads)?
+        let (mut hopeful, mut others) = (all.to_vec(), Vec::new());
+        // The fewer remain, the more operations each gets.
+        let mut before = usize::MAX;
+        while hopeful.len() > FINALISTS && hopeful.len() < before / 2 {
+            before = hopeful.len();
+            let [kept, dropped] = self.preselect(&hopeful, requirements, simulation)?;
+            (hopeful, others) = (kept, [dropped, others].concat());
+        }
+        let mut queue = [hopeful, others].concat();
+        let mut waiting = queue.split_off(queue.len().min(FINALISTS));
+        // The answer says what the defaults and the safest settings cost.
+        let meeting = || all.iter().filter(|one| one.missed.is_empty());
+        let safest = meeting().rev().map(|one| (one.safety(), one)).max_by_key(|(it, _)| *it);
+        let fixed = all.first().into_iter().filter(|usual| usual.missed.is_empty());
+        let fixed: Vec<&Candidate> = fixed.chain(safest.map(|(_, one)| one)).collect();
+        let run = |chosen: &[&Candidate]| -> Result<Finalists> {
+            // In their own order, so that no noise of a preselection breaks a tie.
+            let has = |one: &&Candidate| {
+                chosen.iter().chain(&fixed).any(|it| it.arguments == one.arguments)
             };
-            let mut short = self.with_load(&first)?;
-            if let ops @ ..1000 = PRESELECTION_OPS / all.len() as u64
-                && Release::asked() > Release::Fifth
+            let candidates: Vec<Candidate> = all.iter().filter(has).cloned().collect();
+            let plan = self.requirements.plan(&candidates, requirements.reads)?;
+            let contest = self.contest(&candidates, &plan, requirements);
+            let comparison = simulation.run(&self.with_load(&plan)?, "simulating", &|results| {
+                contest.undecided(results)
+            })?;
+            let ranked = rank(&candidates, &plan, &comparison, requirements, contest.zone);
+            Ok(Finalists { candidates, plan, comparison, ranked })
+        };
+        let mut latest = run(&queue.iter().collect::<Vec<_>>())?;
+        waiting.retain(|one| one.missed.is_empty());
+        for next in waiting.chunks(FINALISTS) {
+            // Later candidates are slower, so the search ends with the first of the queue that is not shown to fail.
+            let standings = self
+                .contest(&latest.candidates, &latest.plan, requirements)
+                .standings(&latest.comparison);
+            let may_pass = |(one, standing): (&Candidate, &Standing)| {
+                standing.entry.missed == standing.entry.unknown
+                    && queue.iter().any(|it| it.arguments == one.arguments)
+            };
+            if latest.comparison.is_interrupted
+                || latest.candidates.iter().zip(&standings).any(may_pass)
             {
-                // The usual rate would fall with the number of operations.
-                if short.rates == Rates::Usual {
-                    short.rates = Rates::These(vec![short.usual_rate(&short.rows[0])]);
-                }
-                short.length = Length::Operations;
-                short.rows.iter_mut().for_each(|row| row.workload.clients.ops = ops.max(100));
+                break;
             }
-            let comparison = simulate(&short, "preselecting", interrupt, self.output)?;
-            all = rank(&all, &first, &comparison, requirements, zone)
-                .iter()
-                .map(|one| all[one.candidate].clone())
-                .collect();
+            let nearest =
+                latest.ranked.iter().take(NEAREST).map(|one| &latest.candidates[one.candidate]);
+            latest = run(&nearest.chain(next).collect::<Vec<_>>())?;
+            queue = next.to_vec();
         }
-        let run = |candidates: &[Candidate]| -> Result<Finalists> {
-            let plan = self.requirements.plan(candidates, reads)?;
-            let comparison =
-                simulate(&self.with_load(&plan)?, "simulating", interrupt, self.output)?;
-            let ranked = rank(candidates, &plan, &comparison, requirements, zone);
-            Ok(Finalists { candidates: candidates.to_vec(), plan, comparison, ranked })
-        };
-        let is_final = |one: &Finalists| {
-            one.comparison.is_interrupted
-                || one.ranked.first().is_some_and(|best| best.missed.is_empty())
-        };
-        let mut others = all.split_off(all.len().min(FINALISTS));
-        others.retain(|one| one.missed.is_empty());
-        let nearest = run(&all)?;
-        for candidates in others.chunks(FINALISTS).filter(|_| !is_final(&nearest)) {
-            let next = run(candidates)?;
-            if is_final(&next) {
-                return Ok(next);
-            }
-        }
-        Ok(nearest)
+        Ok(latest)
     }
 }
 
@@ -208,12 +252,12 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         None => {}
     }
     let mut all = candidates_of(&deployment, dataset, &theory, &question).map_err(Error::msg)?;
-    let count = all.len();
+    let (count, usual) = (all.len(), all.first().cloned());
     // Settings that miss more are no alternatives.
     let fewest = all.iter().map(|one| one.missed.len()).min().unwrap_or(0);
     all.retain(|one| one.missed.len() <= fewest.max(1));
     let Finalists { candidates, plan, comparison, ranked } =
-        args.finalists(all, &requirements, interrupt)?;
+        args.finalists(&all, &requirements, Simulation { interrupt, output: args.output })?;
     let recommendation = RecommendationReport(Recommendation {
         system: &deployment.system,
         requirements: &requirements,
@@ -260,14 +304,23 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
             )
         }),
         model: theory.model(),
+        zone: args.requirements.clients_in.clone(),
+        usual,
         assumptions: answer.map(|answer| answer.guarantee.assumptions).unwrap_or_default(),
         notes,
         workload,
         nemesis: args.nemesis.clone().unwrap_or_default(),
         loses_rack: theory.zones.contains(&Domain::Rack),
     };
-    let answer =
-        completed(recommendation.answer(&background), &|line| for_requirements(&line, &theory));
+    let answer = recommendation.answer(&background);
+    let is_open = answer.exit_code() == 2 && !comparison.is_interrupted;
+    let answer = completed(answer, &|line| {
+        if is_open {
+            more_rounds(&line, args.requirements.rounds)
+        } else {
+            for_requirements(&line, &theory)
+        }
+    });
     if let Some(path) = &args.html {
         let chosen =
             ranked.first().filter(|best| best.missed.is_empty()).map(|best| best.candidate);

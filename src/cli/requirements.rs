@@ -88,7 +88,7 @@ pub(super) struct RequirementArgs {
     /// Seed of the first simulated round.
     #[arg(long, default_value = "1")]
     pub(super) seed: Seed,
-    /// Maximum number of simulated rounds; stops earlier once all estimates are precise enough.
+    /// Number of simulated rounds; fewer once all estimates are precise enough, and more for settings that are undecided.
     #[arg(long, value_name = "COUNT", default_value_t = 5, value_parser = number_in(1_u32..=100_000))]
     pub(super) rounds: u32,
 }
@@ -326,19 +326,29 @@ impl RequirementArgs {
     }
 }
 
-/// Simulates a plan, with its progress under this name.
-pub(super) fn simulate(
-    plan: &Benchmark,
-    what: &'static str,
-    interrupt: Interrupt,
-    output: OutputArgs,
-) -> Result<Comparison> {
-    let cells = (plan.rows.len() * plan.scenarios.len()) as u64;
-    let runs = (u64::from(plan.rounds) + 1) * cells;
-    let mut progress = Progress::begin(what, runs, output.hides_progress());
-    let comparison = compare::compare_benchmark(plan, interrupt.cancel(), &mut |runs| {
-        progress.set(runs);
-        true
-    })?;
-    Ok(Comparison { is_interrupted: interrupt.cancel().is_requested(), ..comparison })
+/// How plans are simulated.
+#[derive(Clone, Copy)]
+pub(super) struct Simulation {
+    pub(super) interrupt: Interrupt,
+    pub(super) output: OutputArgs,
+}
+
+impl Simulation {
+    /// Shows its progress under the name `what`.
+    pub(super) fn run(
+        self,
+        plan: &Benchmark,
+        what: &'static str,
+        undecided: compare::Undecided<'_>,
+    ) -> Result<Comparison> {
+        let cells = (plan.rows.len() * plan.scenarios.len()) as u64;
+        let (total, cancel) = ((u64::from(plan.rounds) + 1) * cells, self.interrupt.cancel());
+        let mut progress = Progress::begin(what, total, self.output.hides_progress());
+        let watch = &mut |runs: u64| {
+            progress.set(runs.min(total));
+            true
+        };
+        let comparison = compare::compare_benchmark(plan, cancel, watch, undecided)?;
+        Ok(Comparison { is_interrupted: cancel.is_requested(), ..comparison })
+    }
 }

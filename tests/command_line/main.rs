@@ -14,6 +14,7 @@ mod campaigns;
 #[cfg(target_os = "linux")]
 mod capped;
 mod caveats;
+mod choices;
 mod compare;
 mod conditions;
 #[cfg(unix)]

@@ -11,7 +11,7 @@ mod simulated;
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_harness::protocol::Object;
@@ -42,7 +42,7 @@ use super::{Exit, find_named, print, reach};
 pub(super) use self::calibration::is_node_model;
 pub(super) use calibration::Calibration;
 pub(super) use search::{MeasuringArgs, measure_levels};
-pub(super) use session::provenance;
+pub(super) use session::{more_rounds, provenance};
 pub(super) use shards::merge_shards;
 pub(super) use simulated::{resolve, with_limits};
 
@@ -53,6 +53,8 @@ const EXAMPLES: &str = "Examples:
       the real database, started on this machine, with a page to share
   quorate compare --n 3 --r all --w all
       every R and W of three nodes, as a grid
+  quorate compare -n 3 --pairs 1/3,2/2,3/1
+      only these pairs of R and W
   quorate compare --like cassandra --rf 3 --read ONE,QUORUM,ALL \\
     --write ONE,QUORUM --ycsb b --html compare.html
       the levels of a simulated database, with a page to share
@@ -109,6 +111,9 @@ pub(super) struct CompareArgs {
     /// Write quorum sizes, likewise.
     #[arg(long, value_name = "LIST")]
     w: Option<Sizes>,
+    /// Only these pairs of R and W, or of levels, such as 1/3,2/2 or ONE/ALL,QUORUM/QUORUM.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = pair, conflicts_with_all = ["r", "w", "read", "write"])]
+    pairs: Vec<[String; 2]>,
     /// Protocols, such as lww,abd (default: the workload's).
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     protocol: Vec<String>,
@@ -181,8 +186,8 @@ pub(super) struct CompareArgs {
     /// Seed of the first round.
     #[arg(long, default_value = "1")]
     seed: Seed,
-    /// Number of rounds; a simulation stops earlier once all estimates are precise enough (default: 20; 5 on a real
-    /// system, and with several rates).
+    /// Number of rounds; a simulation stops earlier once all estimates are precise enough, and undecided settings get more
+    /// (default: 20; 5 on a real system, and with several rates).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u32..=100_000))]
     rounds: Option<u32>,
     /// Time limit, such as 5m.
@@ -259,6 +264,12 @@ enum World {
     Processes,
 }
 
+fn pair(text: &str) -> Result<[String; 2], String> {
+    let parts: Vec<String> = text.split('/').map(|part| part.trim().to_owned()).collect();
+    let pair = <[String; 2]>::try_from(parts).ok().filter(|pair| !pair.contains(&String::new()));
+    pair.ok_or_else(|| "expected a read and a write quorum, such as 2/2 or ONE/ALL".to_owned())
+}
+
 fn condition(name: &str) -> Result<Scenario, String> {
     // These are the names of the same faults in `run`.
     let name = match &*name.trim().to_ascii_lowercase() {
@@ -280,6 +291,27 @@ impl CompareArgs {
         }
     }
 
+    /// The same with the levels of `--pairs` as lists, of whose combinations only the pairs remain.
+    fn with_lists_of_pairs(&self, has_levels: bool) -> Result<Self> {
+        let mut listed = self.clone();
+        let [reads, writes] = [0, 1].map(|side| {
+            let mut levels: Vec<&str> = Vec::new();
+            for level in self.pairs.iter().map(|pair| pair[side].as_str()) {
+                levels.extend((!levels.contains(&level)).then_some(level));
+            }
+            levels.join(",")
+        });
+        listed.database.pairs = std::mem::take(&mut listed.pairs);
+        if has_levels {
+            (listed.database.read, listed.database.write) = (Some(reads), Some(writes));
+        } else {
+            let sizes =
+                |text: String| text.parse().map_err(|why| anyhow!("--pairs: {why}, or a database"));
+            (listed.r, listed.w) = (Some(sizes(reads)?), Some(sizes(writes)?));
+        }
+        Ok(listed)
+    }
+
     fn plan(&self, scratch: &Path) -> Result<Benchmark> {
         let files = self.files()?;
         let file = files.first().cloned().unwrap_or_default();
@@ -287,6 +319,11 @@ impl CompareArgs {
             || self.system.is_some()
             || self.connect.is_some()
             || file.has_system();
+        if !self.pairs.is_empty() {
+            let is_named =
+                self.database.is_named(self.like.as_deref()) || file.database().is_some();
+            return self.with_lists_of_pairs(is_real || is_named)?.plan(scratch);
+        }
         if let Some(named) =
             self.with_database_of(&file).filter(|_| !is_real || file.database().is_some())
         {

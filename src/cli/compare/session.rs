@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::cli::output::completed;
 use anyhow::{Context, Result, bail};
+use quorate_harness::protocol::Setting;
 use quorate_harness::support::escape;
 use quorate_harness::support::text::NOTICE;
 use quorate_output::report::{ComparisonReport, HDR_HEADER, hdr_lines};
@@ -23,7 +24,7 @@ use crate::cli::failure::without_passwords;
 use crate::cli::files::{Kind, OutputFile, after_verdict, is_same_file};
 use crate::cli::fit::planned_room;
 use crate::cli::interrupt::Interrupt;
-use crate::cli::next::{Next, for_requirements};
+use crate::cli::next::{Next, add_to, for_requirements};
 use crate::cli::progress::Progress;
 use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, print};
@@ -156,12 +157,17 @@ pub(super) fn report(args: &CompareArgs, compared: Compared<'_>) -> Result<Exit>
     };
     let next = |line| next(compared, &line).filter(|_| plan.shard.count == 1);
     let mut answer = completed(report.answer(shown), &next);
+    if answer.exit_code() == 0 && has_one_pair(args, plan) {
+        add_to(&mut answer, &|line| {
+            Next::checked("This compares every R and W", &line.with("r", "all").with("w", "all"))
+        });
+    }
     let files: [(&Option<OutputFile>, &dyn Fn() -> String); 3] = [
         (&args.reports.csv, &|| {
             report.csv(if args.reports.raw { escape::raw_csv_cell } else { escape::csv_cell })
         }),
         (&args.reports.html, &|| report.page(Some(report.head(&answer)))),
-        (&args.reports.svg, &|| report.picture()),
+        (&args.reports.svg, &|| report.picture_of(&answer)),
     ];
     for (file, contents) in files {
         if let Some(file) = file {
@@ -188,9 +194,30 @@ pub(super) fn report(args: &CompareArgs, compared: Compared<'_>) -> Result<Exit>
     Ok(args.ci.show(args.output, ("compare", "comparison"), &answer, &json)?)
 }
 
+/// Whether only the majorities of plain quorums were measured, since the user has named no others.
+fn has_one_pair(args: &CompareArgs, plan: &Benchmark) -> bool {
+    let [only] = &plan.rows[..] else { return false };
+    let config = &only.workload.config;
+    let is_named = args.r.is_some() || args.w.is_some() || !args.pairs.is_empty();
+    let is_plain = args.like.is_none() && args.workload.is_empty() && plan.is_simulated();
+    is_plain && !is_named && plan.gate.is_none() && config.n > 1 && config.protocol.has(Setting::R)
+}
+
+/// For a choice that an unknown leaves open.
+pub(in crate::cli) fn more_rounds(line: &Retyped, rounds: u32) -> Option<Next> {
+    let rounds = (rounds * 10).min(100_000);
+    Next::checked(
+        "More rounds may decide it",
+        &line.without(&["time-limit"]).with("rounds", rounds),
+    )
+}
+
 fn next(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
     let (checked, plan) = (compared.checked(), compared.plan);
     match checked.exit_code() {
+        0 if compared.regressions.is_none() && compared.choice().open_question().is_some() => {
+            more_rounds(line, plan.rounds)
+        }
         0 | 2 if checked.as_expected || compared.headline().met().is_some() => {
             for_requirements(&line.without(&["nemesis"]), &plan.requirements())
         }

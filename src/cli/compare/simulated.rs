@@ -330,8 +330,20 @@ impl CompareArgs {
                 }
             }
         }
+        if grid.is_empty() {
+            bail!("--pairs: expected numbers, such as 1/3,2/2");
+        }
         // Programs tell them from the clusters of `--like` by their common name.
-        let name = grid[0].name.clone();
+        let is_shared = |word: &&str| {
+            let has = |workload: &RunSpec| match word.split_once('=') {
+                Some(("N", n)) => n == workload.config.n.to_string(),
+                Some(("R", r)) => r == workload.config.r.to_string(),
+                Some(("W", w)) => w == workload.config.w.to_string(),
+                _ => true,
+            };
+            grid.iter().all(has)
+        };
+        let name = grid[0].name.split(' ').filter(is_shared).collect::<Vec<_>>().join(" ");
         for workload in &mut grid {
             workload.name.clone_from(&name);
         }
@@ -358,7 +370,10 @@ impl CompareArgs {
         let mut grid = Vec::new();
         for r in sizes(&self.r) {
             for w in sizes(&self.w) {
-                grid.push(resolve(base.clone(), Overrides { r, w, ..overrides.clone() })?);
+                let [read, write] = [r, w].map(|size| size.map(|size| size.to_string()));
+                if self.database.has_pair([&read, &write]) {
+                    grid.push(resolve(base.clone(), Overrides { r, w, ..overrides.clone() })?);
+                }
             }
         }
         Ok(grid)

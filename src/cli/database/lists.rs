@@ -179,7 +179,22 @@ impl DatabaseArgs {
             };
             all = all.iter().flat_map(|one| values.iter().map(|value| with(one, value))).collect();
         }
+        all.retain(|one| {
+            let set = |name| one.set.iter().find(|(own, _)| own == name).map(|(_, it)| it.clone());
+            self.has_pair([&one.read.clone().or(set("read")), &one.write.clone().or(set("write"))])
+        });
+        if all.is_empty() {
+            bail!("--pairs: expected single levels, such as ONE/ALL,QUORUM/QUORUM");
+        }
         Self::each_possible(&all, may_fail, make)
+    }
+
+    /// Whether this read and this write level were asked for together.
+    pub(in crate::cli) fn has_pair(&self, levels: [&Option<String>; 2]) -> bool {
+        let is_same = |(asked, level): (&String, &Option<String>)| {
+            level.as_ref().is_some_and(|level| level.eq_ignore_ascii_case(asked))
+        };
+        self.pairs.is_empty() || self.pairs.iter().any(|pair| pair.iter().zip(levels).all(is_same))
     }
 
     /// Calls `make` with each of these. If they `may_fail`, those that do are left out with a warning, unless all do.

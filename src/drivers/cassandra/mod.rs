@@ -179,6 +179,8 @@ impl Lifecycle for Cassandra {
         let is_batch =
             spec.setting(describe::SYNC).is_none() && guarantee::sync_mode(spec) == Some("batch");
         all.extend(is_batch.then_some("commitlog_sync: batch"));
+        let is_group = guarantee::sync_mode(spec) == Some("group");
+        all.extend(is_group.then_some("commitlog_sync_group_window: 15ms"));
         all
     }
 

@@ -22,6 +22,9 @@ pub struct Asked<'a> {
 pub struct Answers {
     /// What each group of the review misses, after the change if there is one.
     pub unmet: Option<Vec<Vec<Unmet>>>,
+    /// The limits that a simulation has shown to be neither met nor missed.
+    #[doc(hidden)]
+    pub undecided: Vec<crate::cluster::Unknown>,
     pub restart: Option<Restart>,
     pub change: Option<Change>,
     /// Whether nothing is required but that a runbook keeps what its settings guarantee.
@@ -91,6 +94,7 @@ impl Deployment {
         };
         let of_runbook = question.has_runbook().then(Requirements::default);
         Ok(Answers {
+            undecided: Vec::new(),
             is_only_runbook: asked.requirements.is_none(),
             unmet: asked.requirements.or(of_runbook.as_ref()).map(unmet),
             restart: asked.restart.then(|| self.restart(review, question)),

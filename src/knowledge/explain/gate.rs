@@ -182,6 +182,7 @@ impl Deployment {
         // Following a runbook once more for each value of each default would take minutes. The notes name these defaults.
         unknowns.retain(|unknown| unknown.blocks != Blocks::Nothing || !question.has_runbook());
         unknowns.extend(unanswered(review, question, asked));
+        unknowns.extend(answers.undecided.iter().cloned());
         let has_open_facts = unknowns.iter().any(|unknown| unknown.blocks != Blocks::Nothing);
         let deciding = |all: &[Unknown]| -> Vec<Unknown> {
             all.iter().filter(|one| trial.decides(self, one, true)).cloned().collect()

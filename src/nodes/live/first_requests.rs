@@ -10,7 +10,7 @@ use quorate_harness::client::{
     Action, Client as _, KnownError, Operation, Request, Response, corrupt_text,
 };
 use quorate_harness::protocol::{Key, Object, Value};
-use quorate_harness::support::text::{notify_once, warn_once};
+use quorate_harness::support::text::{NOTICE, warn_once};
 use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::{AnyClient, Cluster};
 use quorate_knowledge::databases::own::functions;
@@ -55,20 +55,22 @@ pub(super) fn unprepared(why: String) -> LiveError {
     LiveError::Unprepared { system: "the cluster", why }
 }
 
-/// Says once what a long wait is for.
+/// Says again and again what a long wait is for.
 pub(super) struct Waiting {
     begun: Instant,
-    has_told: bool,
+    times_told: u32,
 }
 
 impl Waiting {
     pub(super) fn begin() -> Self {
-        Self { begun: Instant::now(), has_told: false }
+        Self { begun: Instant::now(), times_told: 0 }
     }
 
     pub(super) fn tell(&mut self, what: &str, why: &str) {
-        if self.begun.elapsed() > SILENCE_MAX && !std::mem::replace(&mut self.has_told, true) {
-            notify_once(&format!("still waiting for {what}: {why}"));
+        if self.begun.elapsed() > SILENCE_MAX * (self.times_told + 1) {
+            self.times_told += 1;
+            let seconds = self.begun.elapsed().as_secs();
+            tracing::warn!(target: NOTICE, "still waiting for {what}: {why} ({seconds} s)");
         }
     }
 }

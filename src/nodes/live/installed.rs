@@ -386,11 +386,9 @@ impl Installed {
                     let first = self.nodes[usize::from(id)].running.first();
                     return Err(node_error::not_ready(node, self.max_wait, &why, first));
                 }
-                // Some built-in systems always take long.
-                Err(why) if self.real.spec.server.is_some() => {
-                    waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why);
+                Err(why) => {
+                    waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why)
                 }
-                Err(_) => {}
             }
             sleep(ASK_EVERY);
         }

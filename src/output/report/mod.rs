@@ -21,6 +21,7 @@ mod probe;
 mod promise;
 mod quorum;
 mod quorum_svg;
+mod ranking;
 mod recommend;
 mod repository;
 mod required;

@@ -2,19 +2,29 @@
 
 use std::ops::Deref;
 
+use quorate_checker::Anomaly;
 use quorate_harness::support::escape::shell_word;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::{counted, sentence};
-use quorate_harness::support::wording::{millis, percent_as_option, percent_in_table, percentile};
-use quorate_knowledge::databases::settings::{Assumption, is_assumption};
+use quorate_harness::support::wording::{
+    millis, millis_in_table, percent_as_option, percent_in_table, percentile,
+};
+use quorate_knowledge::databases::settings::{Assumption, PlainStore, is_assumption};
 use quorate_knowledge::explain::{self, Requirement, Unmet};
 use quorate_knowledge::guarantee::{Missed, RequiredModel};
 use quorate_knowledge::topology::Domain;
 use quorate_runs::answer::{Answer, Facts, Next, Rank};
-use quorate_runs::campaigns::recommend::{Candidate, Ranked, Recommendation, Requirements, named};
+use quorate_runs::campaigns::compare::{ClientStats, Times};
+use quorate_runs::campaigns::ranking::{self, Entry, Loss};
+use quorate_runs::campaigns::recommend::{
+    Candidate, Ranked, Recommendation, Requirements, Standing,
+};
 use serde_json::{Value as Json, json};
 
 use super::deployment::assumptions;
+use super::ranking::{
+    UPPER_BOUND, spread_of_zones, stale_share, trade_offs, why_behind, why_first,
+};
 use super::required;
 use super::text::guarantee;
 use crate::view::{Extent, terminal};
@@ -40,6 +50,10 @@ pub struct Background {
     pub loses_rack: bool,
     /// The consistency model as it was asked for.
     pub model: Option<RequiredModel>,
+    /// The zone whose clients count; `None` for all.
+    pub zone: Option<String>,
+    /// The defaults of the database, with the settings that the user has given.
+    pub usual: Option<Candidate>,
 }
 
 /// The requirements that only a simulation can check, in words.
@@ -58,9 +72,9 @@ pub fn measured_requirements(requirements: &Requirements) -> Vec<(Requirement, S
     all
 }
 
-/// The requirements that settings have missed in a simulation.
+/// The requirements that settings are shown to miss in a simulation.
 pub fn unmet_in_simulation(
-    one: &Ranked,
+    Standing { ranked: one, entry, .. }: &Standing,
     candidate: &Candidate,
     requirements: &Requirements,
 ) -> Vec<Unmet> {
@@ -76,7 +90,7 @@ pub fn unmet_in_simulation(
         };
         Unmet::new(requirement, format!("in the simulation, {why}"))
     };
-    one.missed.iter().map(unmet).collect()
+    one.missed.iter().filter(|missed| !entry.unknown.contains(missed)).map(unmet).collect()
 }
 
 /// Writes a recommendation in each format.
@@ -96,23 +110,103 @@ impl RecommendationReport<'_> {
         terminal(&self.answer(background), Extent::All)
     }
 
+    fn standings(&self, background: &Background) -> Vec<Standing> {
+        self.contest(background.zone.as_deref()).standings(self.comparison)
+    }
+
+    /// The candidates in the table: the first few, and the safest. Of those that only noise tells apart, it has the first.
+    fn shown(&self, entries: &[Entry]) -> Vec<usize> {
+        let mut shown: Vec<usize> = Vec::new();
+        let has_best = self.best().is_some();
+        for place in self.ranked.iter().map(|one| one.candidate) {
+            let own = &entries[place];
+            let is_twin = |other: &usize| {
+                own.safety == entries[*other].safety && own.loss(&entries[*other]) == Loss::Tied
+            };
+            let is_out = has_best && !own.missed.is_empty();
+            if shown.len() < SHOWN && !is_out && !shown.iter().any(is_twin) {
+                shown.push(place);
+            }
+        }
+        let safest = ranking::extremes(entries).filter(|_| has_best).map(|[_, safest]| safest);
+        let hopeful = match ranking::doubt(entries) {
+            Some(ranking::Doubt::Requirement(place, _)) => Some(place),
+            _ => None,
+        };
+        for place in safest.into_iter().chain(hopeful) {
+            shown.extend((!shown.contains(&place)).then_some(place));
+        }
+        shown
+    }
+
+    /// Why the defaults of the database are not recommended.
+    fn usual(&self, usual: &Candidate, standings: &[Standing]) -> Option<String> {
+        let first = self.ranked.first()?.candidate;
+        let place = self.candidates.iter().position(|other| other.arguments == usual.arguments);
+        let unmeasured = Ranked {
+            candidate: 0,
+            reads: None,
+            writes: None,
+            mean: None,
+            staleness: None,
+            missed: usual.missed.clone(),
+        };
+        let own = place.map_or(&unmeasured, |place| &standings[place].ranked);
+        let at_best = place.map(|place| standings[place].entry.at_best());
+        let why = match at_best {
+            _ if place == Some(first) => return None,
+            Some(entry) if entry.missed.is_empty() => {
+                let best = &standings[first].entry;
+                let is_behind = best.missed.is_empty() && entry.loss(best) == Loss::Slower;
+                (is_behind || own.missed.is_empty()).then(|| why_behind(&entry, best))?
+            }
+            _ => {
+                let clauses =
+                    own.missed.iter().map(|it| instead(*it, own, usual, self.requirements));
+                format!("with it, {}", clauses.reduce(|all, next| format!("{all}, and {next}"))?)
+            }
+        };
+        Some(format!("{} is not recommended. {}", usual.name(), sentence(&why)))
+    }
+
     pub fn answer(&self, background: &Background) -> Answer {
-        let (mut facts, headline) = (Facts::default(), self.headline());
+        let standings = self.standings(background);
+        let entries: Vec<Entry> = standings.iter().map(|it| it.entry.clone()).collect();
+        let (mut facts, headline) = (Facts::default(), self.headline_with(&standings));
         let cluster = background.cluster.as_deref().unwrap_or(self.system);
         let load = background.load.as_ref().map(|load| format!("; {load}")).unwrap_or_default();
         facts.paragraph(Rank::Decides, &format!("simulated {cluster}{load}"));
-        let count = self.ranked.iter().take(SHOWN).filter(|one| one.missed.is_empty()).count();
-        let (shown, others) =
-            self.ranked.split_at(if count == 0 { self.ranked.len().min(SHOWN) } else { count });
-        facts.append(self.table(shown));
-        let mut text = "Rows are ranked by their median times. If those are the same within the noise, the safer row comes first.".to_owned();
-        if let count @ 1.. = (others.len() + self.others) as u64 {
-            text += &format!(
-                " Slower, or short of a requirement: {}.",
-                counted(count, "further setting")
-            );
+        let shown = self.shown(&entries);
+        facts.append(self.table(&standings, &shown));
+        let mut text = "Times are medians without faults. Copies are the nodes that have an acknowledged write.".to_owned();
+        let is_bounded = |place: &usize| {
+            let is_possible =
+                !self.candidates[*place].promise.condition.forbids(Anomaly::StaleRead);
+            is_possible && standings[*place].seen.stale_reads().is_some_and(|it| it.value == 0.0)
+        };
+        text.extend(shown.iter().any(is_bounded).then(|| format!(" {UPPER_BOUND}")));
+        if let count @ 1.. = (self.ranked.len() - shown.len() + self.others) as u64 {
+            let others = if count == 1 {
+                "The other setting is".to_owned()
+            } else {
+                format!("The other {count} settings are")
+            };
+            text += &format!(" {others} no better, or short of a requirement.");
         }
         facts.paragraph(Rank::Decides, &text);
+        if let Some((best, _)) = self.best() {
+            let why = why_first(&entries, "meet the requirements");
+            let why = why.unwrap_or_else(|| "it alone meets the requirements".to_owned());
+            if headline.exit_code() == 0 {
+                facts.entry(Rank::Decides, "why", &sentence(&why));
+                facts.append(trade_offs(&entries, &|place| self.candidates[place].name()));
+            } else {
+                let text = format!("{} is shown to meet the requirements.", best.name());
+                facts.entry(Rank::Decides, "best", &text);
+            }
+        }
+        let usual = background.usual.as_ref().and_then(|usual| self.usual(usual, &standings));
+        facts.entry(Rank::Decides, "default", &usual.unwrap_or_default());
         facts.entry(Rank::Decides, "required", &sentence(&self.required(background)));
         if let Some((best, _)) = self.best() {
             facts.entry(Rank::Decides, "guaranteed", &guarantee(&best.promise));
@@ -124,7 +218,7 @@ impl RecommendationReport<'_> {
                 .filter(is_new)
                 .for_each(|remark| facts.entry(Rank::Weakens, "caveat", remark));
             facts.entry(Rank::Background, "source", best.promise.source);
-        } else if headline.as_expected || self.comparison.rounds > 0 {
+        } else if headline.exit_code() == 1 {
             for (missed, text) in self.relaxed() {
                 facts.entry(Rank::Decides, "closest", &format!("If you give up {missed}: {text}"));
             }
@@ -138,8 +232,9 @@ impl RecommendationReport<'_> {
             situations.join("; ")
         );
         facts.entry(Rank::Background, "evidence", &evidence);
-        facts.append_at_most(Rank::Background, self.table(others));
-        let next = self.best().map(|(best, _)| Next {
+        let others = self.ranked.iter().map(|one| one.candidate).filter(|it| !shown.contains(it));
+        facts.append_at_most(Rank::Background, self.table(&standings, &others.collect::<Vec<_>>()));
+        let next = self.best().filter(|_| headline.exit_code() == 0).map(|(best, _)| Next {
             purpose: "This tests it under faults".to_owned(),
             command: self.trial(best, background),
         });
@@ -158,14 +253,20 @@ impl RecommendationReport<'_> {
         };
         let workload =
             background.workload.as_ref().map(|name| shell_word(name) + " ").unwrap_or_default();
+        let store = candidate.config.choice().ok().and_then(|choice| choice.plain_store());
+        if let Some(PlainStore { n, r, w, .. }) = store.filter(|_| workload.is_empty()) {
+            let is_size = |pair: &&[String]| ["--rf", "--read", "--write"].contains(&&*pair[0]);
+            let others = settings.chunks(2).filter(|pair| !is_size(pair));
+            let others: String = others.flatten().flat_map(|word| [" ", word]).collect();
+            return format!("quorate run -n {n} -r {r} -w {w}{others}{faults} --expect promise");
+        }
         let (system, settings) = (shell_word(self.system), settings.join(" "));
         format!("quorate run {workload}--like {system} {settings}{faults} --expect promise")
     }
 
     /// The requirements in a sentence.
     fn required(&self, background: &Background) -> String {
-        let Requirements { condition, durability, failures, data_centre, reads, .. } =
-            *self.requirements;
+        let Requirements { condition, durability, failures, data_centre, .. } = *self.requirements;
         let zones = [(Domain::Rack, background.loses_rack), (Domain::Region, data_centre)];
         let zones =
             zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain)).collect();
@@ -173,9 +274,8 @@ impl RecommendationReport<'_> {
         let theory = required(
             &explain::Requirements::new(None, durability, failures, zones).with_model(model),
         );
-        let goal = format!("fastest for {} reads", percent_as_option(reads));
         let measured = measured_requirements(self.requirements).into_iter().map(|(_, words)| words);
-        [theory, measured.collect(), vec![goal]].concat().join("; ")
+        [theory, measured.collect()].concat().join("; ")
     }
 
     /// The requirements to relax together, and the best settings that miss only these.
@@ -196,7 +296,7 @@ impl RecommendationReport<'_> {
                     names,
                     format!(
                         "{}. With these settings, {}.",
-                        named(candidate),
+                        candidate.name(),
                         instead.join(", and ")
                     ),
                 ));
@@ -205,40 +305,60 @@ impl RecommendationReport<'_> {
         relaxed
     }
 
-    fn table(&self, ranked: &[Ranked]) -> Facts {
-        let (mut facts, at) = (Facts::default(), percentile(self.requirements.quantile));
-        let header = [
-            String::new(),
-            format!("read {at}"),
-            format!("write {at}"),
-            "stale".to_owned(),
-            "survives".to_owned(),
-            "missed".to_owned(),
-        ];
-        let mut rows = vec![header.to_vec()];
-        for one in ranked {
-            let candidate = &self.candidates[one.candidate];
-            let is_timed = candidate.untimed().is_none();
-            let time = |time: Option<Nanos>| {
-                time.filter(|_| is_timed)
-                    .map_or("-".to_owned(), |time| format!("{} ms", millis(time as f64, 2)))
+    /// The figures that decide. A column that says the same of all these candidates is left out.
+    fn table(&self, standings: &[Standing], places: &[usize]) -> Facts {
+        let Requirements { quantile, latency, reads, .. } = *self.requirements;
+        let all = || places.iter().map(|place| (&self.candidates[*place], &standings[*place]));
+        let mut columns: Vec<Vec<String>> = Vec::new();
+        let mut add = |title: &str,
+                       is_needed: bool,
+                       cell: &dyn Fn(&Candidate, &Standing) -> String| {
+            let cells = all().map(|(candidate, standing)| cell(candidate, standing));
+            columns
+                .extend(is_needed.then(|| [title.to_owned()].into_iter().chain(cells).collect()));
+        };
+        let timed = |candidate: &Candidate, text: Option<String>| {
+            text.filter(|_| candidate.untimed().is_none()).unwrap_or_else(|| "-".to_owned())
+        };
+        add("", true, &|candidate, _| candidate.name());
+        let kinds: [(&str, Of); 2] = [("read", |seen| &seen.reads), ("write", |seen| &seen.writes)];
+        for (kind, of) in kinds {
+            add(kind, true, &|it, standing| timed(it, median(standing, of)));
+        }
+        let is_weighted = (reads - 0.5).abs() > 0.01 || all().any(|(_, it)| !it.zones.is_empty());
+        add("typical", is_weighted, &|candidate, standing| {
+            timed(candidate, standing.entry.wait.map(|wait| in_millis(wait.value)))
+        });
+        for (kind, of) in kinds {
+            add(&format!("{} {kind}", percentile(quantile)), latency.is_some(), &|it, standing| {
+                timed(it, of(&standing.seen).quantile(quantile).map(|time| in_millis(time as f64)))
+            });
+        }
+        let stale = |it: &Candidate, standing: &Standing| {
+            timed(it, Some(stale_share(&standing.seen, it.promise.condition)))
+        };
+        add("stale", all().any(|(it, standing)| stale(it, standing) != "never"), &stale);
+        add("copies", true, &|_, standing| standing.entry.safety.copies.count.to_string());
+        add("survives", true, &|_, it| counted(it.entry.safety.failures.into(), "failure"));
+        add("misses", all().any(|(_, it)| !it.entry.missed.is_empty()), &|_, standing| {
+            let Entry { missed, unknown, .. } = &standing.entry;
+            let name = |it: &Missed| {
+                format!("{}{}", it.name(), if unknown.contains(it) { "?" } else { "" })
             };
-            let missed: Vec<&str> = one.missed.iter().map(|missed| missed.name()).collect();
-            rows.push(vec![
-                named(candidate).to_owned(),
-                time(one.reads),
-                time(one.writes),
-                one.staleness.filter(|_| is_timed).map_or("-".to_owned(), percent_as_option),
-                survived(candidate),
-                if missed.is_empty() { "nothing".to_owned() } else { missed.join(", ") },
-            ]);
+            missed
+                .iter()
+                .map(name)
+                .reduce(|all, next| format!("{all}, {next}"))
+                .unwrap_or("nothing".to_owned())
+        });
+        let mut facts = Facts::default();
+        if !places.is_empty() {
+            let row = |line: usize| columns.iter().map(|column| column[line].clone()).collect();
+            facts.table(Rank::Decides, (0..=places.len()).map(row).collect());
         }
-        if !ranked.is_empty() {
-            facts.table(Rank::Decides, rows);
-        }
-        for candidate in ranked.iter().map(|one| &self.candidates[one.candidate]) {
+        for (candidate, _) in all() {
             if let Some(why) = candidate.untimed() {
-                facts.entry(Rank::Weakens, "not modelled", &format!("{}: {why}", named(candidate)));
+                facts.entry(Rank::Weakens, "not modelled", &format!("{}: {why}", candidate.name()));
             }
         }
         facts
@@ -246,9 +366,12 @@ impl RecommendationReport<'_> {
 
     /// Times are in nanoseconds.
     pub fn json(&self, background: &Background) -> Json {
-        let requirements = self.requirements;
+        let (requirements, standings) = (self.requirements, self.standings(background));
+        let entries: Vec<Entry> = standings.iter().map(|it| it.entry.clone()).collect();
+        let ties = ranking::ties(&entries);
         let candidate = |one: &Ranked| {
-            let candidate = &self.candidates[one.candidate];
+            let (candidate, Standing { entry, seen, .. }) =
+                (&self.candidates[one.candidate], &standings[one.candidate]);
             let survived = candidate.survived;
             json!({
                 "settings": candidate.settings,
@@ -260,12 +383,20 @@ impl RecommendationReport<'_> {
                 "write_ns": one.writes,
                 "mean_ns": one.mean,
                 "stale": one.staleness,
+                "stale_reads": seen.stale_reads(),
+                "inversions": seen.inversions(),
+                "median_read_ns": seen.reads.quantile(0.5),
+                "median_write_ns": seen.writes.quantile(0.5),
+                "typical_ns": entry.wait,
+                "copies": entry.safety.copies.count,
+                "tie": ties.contains(&one.candidate),
+                "unknown": entry.unknown.iter().map(|missed| missed.name()).collect::<Vec<_>>(),
                 "unmet": one.missed.iter().map(|missed| missed.name()).collect::<Vec<_>>(),
             })
         };
         json!({
             "version": 1,
-            "headline": self.headline(),
+            "headline": self.headline_with(&standings),
             "system": self.system,
             "required": {
                 "condition": requirements.condition,
@@ -285,6 +416,21 @@ impl RecommendationReport<'_> {
             "settings": self.ranked.iter().map(candidate).collect::<Vec<_>>(),
         })
     }
+}
+
+/// Selects the reads or the writes.
+type Of = fn(&ClientStats) -> &Times;
+
+fn in_millis(time: f64) -> String {
+    format!("{} ms", millis_in_table(time))
+}
+
+/// A median latency, or those of the nearest and the farthest zone.
+fn median(standing: &Standing, of: Of) -> Option<String> {
+    Some(match spread_of_zones(standing.zones.iter().filter_map(|seen| of(seen).quantile(0.5))) {
+        Some([least, most]) => format!("{}-{}", millis_in_table(least), in_millis(most)),
+        None => in_millis(of(&standing.seen).quantile(0.5)? as f64),
+    })
 }
 
 /// What settings give instead of a requirement that they miss.
@@ -324,13 +470,11 @@ fn instead(
                 millis_or_dash(one.writes)
             )
         }
+        Missed::Staleness if one.staleness == Some(0.0) => {
+            "stale reads are not ruled out".to_owned()
+        }
         Missed::Staleness => {
-            let is_near = one.staleness.is_some_and(|share| requirements.staleness >= Some(share));
-            let doubt = if is_near { ", which is within the noise of the limit" } else { "" };
-            format!(
-                "{} of reads are stale{doubt}",
-                one.staleness.map_or("-".to_owned(), percent_in_table)
-            )
+            format!("{} of reads are stale", one.staleness.map_or("-".to_owned(), percent_in_table))
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use quorate_harness::promise::Condition;
 use quorate_checker::{Anomaly, Decision, Explanation, Isolation, Verdict};
+use quorate_harness::promise::Condition;
 use quorate_harness::promise::Promise;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::capitalised;

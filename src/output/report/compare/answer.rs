@@ -7,7 +7,7 @@ use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::campaigns::compare::{Capacity, Scenario, WriteBackCost};
 
 use super::choice::ChoiceReport;
-use super::{ComparisonReport, gate, millis_in_table, percentile, rate};
+use super::{ComparisonReport, gate, millis_in_table, percent_in_table, percentile, rate};
 use crate::report::text::guarantee;
 
 /// The share of the cores from which other programs get a warning.
@@ -29,6 +29,11 @@ impl ComparisonReport<'_> {
             facts.entry(Rank::Decides, "best", &choice.name());
         }
         facts.append(choice.facts());
+        facts.entry(
+            Rank::Weakens,
+            "inversions",
+            &self.inversions(choice.row()).unwrap_or_default(),
+        );
         if checked != headline {
             // Only the headline gives a verdict.
             facts.entry(
@@ -49,7 +54,7 @@ impl ComparisonReport<'_> {
         }
         facts.append(self.grounds());
         facts.listing(Rank::Background, &self.in_full());
-        facts.warn(&Vec::from_iter(self.busy_machine()));
+        facts.warn(&self.warnings());
         Answer::new(headline, facts)
     }
 
@@ -69,9 +74,34 @@ impl ComparisonReport<'_> {
             [with, without].map(|time| millis_in_table(time as f64)),
         );
         Some(format!(
-            "Reads also wait for W replicas: {with} ms instead of {without} ms at N={} R={} W={}. To compare without that, add --style last-write-wins or --set write_back=false.",
+            "Reads also wait for W replicas: {with} ms instead of {without} ms at N = {}, R = {}, W = {}. To compare without that, add --style last-write-wins or --set write_back=false.",
             config.n, config.r, config.w
         ))
+    }
+
+    /// The new-old inversions of the recommended row, or else of the row with the most.
+    fn inversions(&self, chosen: Option<usize>) -> Option<String> {
+        let points = self.timed(self.results.first(*self.plan.scenarios.first()?)).into_iter();
+        let points = points.filter(|point| chosen.is_none_or(|row| row == point.row));
+        let shares = points.filter_map(|it| Some((it.row, it.measured.all.inversions()?.value)));
+        let (row, share) = shares.max_by(|one, other| one.1.total_cmp(&other.1))?;
+        (share > 0.0).then(|| {
+            format!(
+                "With {}, {} of reads returned an older value than an earlier read, while a write was under way. These new-old inversions do not count as stale.",
+                self.name(row),
+                percent_in_table(share)
+            )
+        })
+    }
+
+    /// What makes the figures less certain, as clauses.
+    fn warnings(&self) -> Vec<String> {
+        let is_single =
+            !self.plan.is_simulated() && self.results.rounds == 1 && self.plan.rows.len() > 1;
+        let single = is_single.then(|| {
+            "one round cannot show how much the speed of this machine varies; more --rounds would".to_owned()
+        });
+        self.busy_machine().into_iter().chain(single).collect()
     }
 
     fn busy_machine(&self) -> Option<String> {

@@ -1,13 +1,14 @@
 //! The figures of a comparison in its answer: grids over R and W, or else tables with a line for each row.
 
+use crate::report::ranking::UPPER_BOUND;
 use quorate_runs::answer::{Content, Facts, Rank};
 use quorate_runs::campaigns::compare::{ClientStats, Point, Scenario};
 
 use super::choice::ChoiceReport;
 use super::names::distortions;
 use super::risks::{LOSS_COLUMNS, Losses};
-use super::table::cells;
 use super::{ComparisonReport, margin, rate};
+use crate::report::counted;
 
 impl ComparisonReport<'_> {
     /// The figures of the scenarios that are `shown`. Those of the others are background.
@@ -43,6 +44,14 @@ impl ComparisonReport<'_> {
         if !grids.is_empty() {
             facts.paragraph(Rank::Decides, &self.grid_legend());
         }
+        let points = shown.iter().flat_map(|scenario| self.timed(self.results.first(*scenario)));
+        let mut shares = points.flat_map(|point| {
+            let groups = point.measured.zones.iter().chain([&point.measured.all]);
+            groups.map(|seen| (seen.stale_reads(), self.stale_share(point, seen)))
+        });
+        if shares.any(|(share, text)| share.is_some_and(|it| it.value == 0.0) && text != "never") {
+            facts.paragraph(Rank::Decides, UPPER_BOUND);
+        }
         if let Some(Losses { about, rows }) = self.losses() {
             let rank = Rank::Decides.only_if(shown == self.plan.scenarios);
             facts.heading(rank, &format!("lost writes: {about}"));
@@ -55,10 +64,11 @@ impl ComparisonReport<'_> {
         facts
     }
 
-    /// For each row, its guarantee, whether that held, and why it is not recommended.
+    /// For each row, the nodes that have an acknowledged write, the failures that it survives, its guarantee,
+    /// whether that held, and why it is not recommended.
     fn guarantees(&self) -> Vec<Vec<String>> {
-        let (mut rows, choice) =
-            (vec![vec!["setting".to_owned(), "result".to_owned()]], ChoiceReport(self.choice()));
+        let header = ["setting", "copies", "survives", "result"].map(str::to_owned);
+        let (mut rows, choice) = (vec![header.to_vec()], ChoiceReport(self.choice()));
         for row in 0..self.plan.rows.len() {
             let verdict = |scenario: Scenario| self.verdict(&self.results.of(row, scenario));
             // Other anomalies that the guarantee allows make no difference.
@@ -85,7 +95,11 @@ impl ComparisonReport<'_> {
             } else {
                 all.extend(choice.lost(row).map(|why| format!("not recommended: {why}")));
             }
-            rows.push(vec![self.name(row), all.join("; ")]);
+            let safety = choice.of(row).map(|placed| placed.entry.safety);
+            let copies = safety.map_or("-".to_owned(), |it| it.copies.count.to_string());
+            let failures = safety.map_or_else(|| self.plan.rows[row].failures(), |it| it.failures);
+            let survives = counted(failures.into(), "failure");
+            rows.push(vec![self.name(row), copies, survives, all.join("; ")]);
         }
         rows
     }
@@ -118,7 +132,7 @@ impl ComparisonReport<'_> {
     fn rows_of_point(&self, point: &Point, has_rates: bool) -> Vec<Vec<String>> {
         let (name, zones) = (self.name(point.row), &self.row(point).zones);
         let figures = |name: String, seen: &ClientStats| {
-            let [times, [_, errors, stale, _]] = cells(point, seen, None);
+            let [times, [_, errors, stale, _]] = self.cells_of(point, seen, None);
             let mut lines = vec![[name].into_iter().chain(times).chain([errors, stale]).collect()];
             let spread = seen.percentiles().map(margin);
             if !self.plan.is_simulated() && spread.iter().any(|margin| !margin.is_empty()) {

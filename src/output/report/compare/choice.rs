@@ -10,10 +10,11 @@ use quorate_knowledge::guarantee::Missed;
 use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::campaigns::compare::verdict::{Choice, Compared, Of, READS, WRITES, reasons};
 use quorate_runs::campaigns::compare::{Placed, Point, Scenario};
-use quorate_runs::campaigns::ranking::{Entry, Loss};
+use quorate_runs::campaigns::ranking::Loss;
 
 use super::{millis_in_table, percent_in_table, rate};
-use crate::report::{counted, required};
+use crate::report::ranking::{trade_offs, why_behind, why_first};
+use crate::report::required;
 
 /// The share of errors that a recommendation mentions.
 const ERRORS_LEAST: f64 = 0.01;
@@ -49,8 +50,9 @@ impl ChoiceReport<'_> {
                 "use none of these: with each, reads can miss acknowledged writes. R + W > N prevents that"
             };
             let is_too_slow = |it: &Placed| it.entry.missed.contains(&Missed::Latency);
-            let is_weak =
-                self.ranking.len() > 1 && self.unmet().is_none() && !is_too_slow(&self.ranking[0]);
+            let is_weak = self.ranking.len() > 1
+                && self.unmet().or_else(|| self.open_question()).is_none()
+                && !is_too_slow(&self.ranking[0]);
             if is_weak {
                 facts.entry(Rank::Decides, "advice", &sentence(none));
             }
@@ -66,8 +68,11 @@ impl ChoiceReport<'_> {
         });
         let warnings =
             plan.rows[best.row].answer.iter().flat_map(|it| it.guarantee.warnings.clone());
-        let (clause, explanation) = self.why().unwrap_or_default();
-        facts.entry(Rank::Decides, "why", &sentence(&(clause + explanation)));
+        if self.open_question().is_none() {
+            facts.entry(Rank::Decides, "why", &sentence(&self.why().unwrap_or_default()));
+            let name = |place: usize| self.compared.name(self.ranking[place].row);
+            facts.append(trade_offs(&self.entries(), &name));
+        }
         facts.entry(Rank::Decides, "required", &sentence(&wanted));
         let is_ranked_by_errors = Self::failed_share(point).is_some();
         facts.entry(
@@ -99,41 +104,16 @@ impl ChoiceReport<'_> {
         facts
     }
 
-    /// Why the recommended row won, as a clause. A sentence may follow it, for which a picture has no room.
-    pub(super) fn why(&self) -> Option<(String, &'static str)> {
-        const SAFEST: &str =
-            ". A stronger guarantee and more copies of a write count before failures survived";
-        let best = self.best()?;
-        let rivals: Vec<(&Entry, Loss)> = self.ranking[1..]
-            .iter()
-            .map(|it| (&it.entry, it.entry.loss(&best.entry)))
-            .filter(|(_, loss)| !matches!(loss, Loss::Misses(_) | Loss::Stale))
-            .collect();
-        let is_tied = |is_weaker: bool| {
-            rivals.iter().any(|(it, loss)| {
-                *loss == Loss::Tied && (it.safety < best.entry.safety) == is_weaker
-            })
-        };
-        let (one, several) = match best.reasons[..] {
+    /// Why the recommended row won, as a clause.
+    pub(super) fn why(&self) -> Option<String> {
+        let (alone, so_near) = match self.best()?.reasons[..] {
             [] => ("it alone meets the requirements", "meet the requirements"),
             _ => (
-                "no row meets all requirements, and it comes nearest",
+                "no setting meets all requirements, and this one comes nearest",
                 "come nearest to the requirements",
             ),
         };
-        Some(match rivals[..] {
-            [] => (one.to_owned(), ""),
-            _ if is_tied(true) => (
-                format!(
-                    "of the rows that {several}, it is the safest, and no row is measurably faster"
-                ),
-                SAFEST,
-            ),
-            _ if is_tied(false) => {
-                (format!("of the rows that {several}, none is measurably faster"), "")
-            }
-            _ => (format!("of the rows that {several}, it is the fastest"), ""),
-        })
+        Some(why_first(&self.entries(), so_near).unwrap_or_else(|| alone.to_owned()))
     }
 
     /// The figure that decided, and the medians that it consists of.
@@ -167,56 +147,15 @@ impl ChoiceReport<'_> {
         }
         let (best, own) = (self.best().filter(|best| best.row != row)?, self.of(row)?);
         let (first, entry, rows) = (&best.entry, &own.entry, &self.compared.plan.rows);
-        let (theirs, ours) = (first.safety, entry.safety);
-        let wait = |entry: &Entry| millis_in_table(entry.wait.map_or(0.0, |wait| wait.value));
         let is_twin = self.compared.plan.is_simulated()
             && rows[row].workload.config == rows[best.row].workload.config;
         Some(match entry.loss(first) {
             Loss::Misses(missed) => own.reasons.iter().find(|(it, _)| *it == missed)?.1.clone(),
             Loss::Stale => "it guarantees no more, and had stale reads".to_owned(),
-            Loss::Untimed => "its speed is unknown".to_owned(),
-            Loss::Slower if entry.capacity < first.capacity => format!(
-                "it sustains {}/s, against {}/s",
-                rate(entry.capacity),
-                rate(first.capacity)
-            ),
-            Loss::Slower => format!(
-                "it is slower: a typical operation takes {} ms, against {} ms",
-                wait(entry),
-                wait(first)
-            ),
-            Loss::Tied if ours.condition < theirs.condition => format!(
-                "it is not measurably faster, and its guarantee is weaker: {}",
-                ours.condition.name()
-            ),
-            Loss::Tied if ours.is_durable != theirs.is_durable && theirs.is_durable => {
-                "it is not measurably faster, and can lose acknowledged writes".to_owned()
-            }
-            Loss::Tied if ours.copies < theirs.copies => format!(
-                "it is not measurably faster, and a write may be on only {}",
-                counted(ours.copies as u64, "node")
-            ),
-            Loss::Tied if ours.copies == theirs.copies && theirs.is_synced && !ours.is_synced => {
-                "it is not measurably faster, and a power failure can lose its writes".to_owned()
-            }
-            Loss::Tied if ours.failures < theirs.failures => format!(
-                "it is not measurably faster, and survives fewer failures ({} against {})",
-                ours.failures, theirs.failures
-            ),
-            Loss::Tied if ours < theirs => {
-                "it is not measurably faster, and had stale reads".to_owned()
-            }
-            Loss::Tied if ours > theirs => {
-                "it is safer, but measurably slower than the fastest row".to_owned()
-            }
-            Loss::Tied if is_twin => {
+            Loss::Tied if is_twin && entry.safety == first.safety => {
                 "the simulator cannot tell it from the recommended row".to_owned()
             }
-            Loss::Tied if entry.changes > first.changes => {
-                "it is as good within the noise, but changes more of the database's defaults"
-                    .to_owned()
-            }
-            Loss::Tied => "it is as good within the noise".to_owned(),
+            _ => why_behind(entry, first),
         })
     }
 
@@ -258,7 +197,10 @@ impl ChoiceReport<'_> {
                 Scenario::Healthy => {
                     format!("Even without faults, {share} of all operations failed.")
                 }
-                _ => format!("{share} of all operations failed in runs in which {condition}."),
+                _ => format!(
+                    "With {}, {share} of all operations failed in runs in which {condition}.",
+                    self.compared.name(row)
+                ),
             })
         };
         plan.scenarios.iter().filter_map(sentence).collect()

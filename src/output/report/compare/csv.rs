@@ -107,6 +107,9 @@ const COLUMNS: &[(&str, Field)] = &[
     ("lost_after_restart", |line| whole(line.lost.and_then(|it| it.after_restart))),
     ("lost_without_disk", |line| whole(line.lost.and_then(|it| it.without_disk))),
     ("client_cpu_ns", |line| whole(line.point.measured.client_cpu())),
+    ("stale_reads", |line| value(line.seen.stale_reads())),
+    ("stale_reads_high", |line| high(line.seen.stale_reads())),
+    ("inversions", |line| value(line.seen.inversions())),
 ];
 
 impl ComparisonReport<'_> {

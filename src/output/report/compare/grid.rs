@@ -1,10 +1,11 @@
 //! The rows of a comparison with R down and W across: as text, and as a heat map for the page.
 
 use maud::{Markup, html};
-use quorate_runs::campaigns::compare::verdict::{Grid, GridCell};
+use quorate_runs::campaigns::compare::verdict::{Grid, GridCell, Of, READS, WRITES};
 use quorate_runs::campaigns::compare::{Point, Scenario, Standing};
 
 use super::{ComparisonReport, margin, millis_in_table, percent_in_table, shown};
+use crate::report::ranking::spread_of_zones;
 
 const WIDTH: usize = 80;
 /// A cell with the full bar is at least so many times as slow as the fastest.
@@ -66,17 +67,29 @@ impl ComparisonReport<'_> {
             point.measured.bottleneck().filter(|_| is_timed).map(|_| "overloaded".to_owned()),
             self.plan.scenarios.iter().any(is_violated).then(|| "VIOLATED".to_owned()),
         ];
+        let median = |of: Of| {
+            let zones = point.measured.zones.iter().filter_map(|seen| of(seen).quantile(0.5));
+            match spread_of_zones(zones) {
+                Some(ends) => ends.map(millis_in_table).join("-"),
+                None => shown(of(seen).quantile(0.5).map(|time| time as f64), millis_in_table),
+            }
+        };
         Figures {
-            medians: is_timed
-                .then(|| medians.map(|median| shown(median.map(|it| it.value), millis_in_table))),
+            medians: is_timed.then(|| [READS, WRITES].map(median)),
             spread: medians.map(|median| margin(median.filter(|_| !self.plan.is_simulated()))),
-            stale: shown(
-                seen.stale().filter(|_| is_timed).map(|stale| stale.value),
-                percent_in_table,
-            ),
-            is_stale: seen.stale().is_some_and(|stale| stale.value > 0.0),
+            stale: if is_timed { self.stale_share(point, seen) } else { "-".to_owned() },
+            is_stale: seen.stale_reads().is_some_and(|stale| stale.value > 0.0),
             failures: row.failures(),
             troubles: troubles.into_iter().flatten().collect(),
+        }
+    }
+
+    fn range_of_zones(&self) -> &'static str {
+        let has_range = |scenario: &Scenario| !self.zones_that_differ(*scenario).is_empty();
+        if self.plan.scenarios.iter().any(has_range) {
+            " A range goes from the fastest zone to the slowest."
+        } else {
+            ""
         }
     }
 
@@ -88,8 +101,9 @@ impl ComparisonReport<'_> {
         };
         let rate =
             if self.plan.rates.are_several() { " These are for the lowest rate." } else { "" };
+        let zones = self.range_of_zones();
         format!(
-            "Cells show the {how} median read/write in ms{spread}.{rate} Where R + W > N, below the line, a cell says how many failed nodes it survives. ◀ is recommended."
+            "Cells show the {how} median read/write in ms{spread}.{zones}{rate} Where R + W > N, below the line, a cell says how many failed nodes it survives. ◀ is recommended."
         )
     }
 
@@ -241,7 +255,7 @@ impl ComparisonReport<'_> {
                         } }
                     }
                 }
-                p.note { "Each cell has the median latencies in ms, the share of stale reads, and the number of failed nodes that it survives. In a red cell, reads can miss acknowledged writes. A green cell is safe, and a yellow one is safe but stops at the first failure. A longer bar is slower. R + W > N below the blue line." }
+                p.note { "Each cell has the median latencies in ms, the share of stale reads, and the number of failed nodes that it survives. In a red cell, reads can miss acknowledged writes. A green cell is safe, and a yellow one is safe but stops at the first failure. A longer bar is slower. R + W > N below the blue line." (self.range_of_zones()) }
             }
         }
     }

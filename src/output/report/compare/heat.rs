@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use quorate_harness::protocol::Configuration;
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording;
+use quorate_runs::campaigns::compare::ClientStats;
 use quorate_runs::campaigns::compare::verdict::Group;
 use quorate_runs::campaigns::compare::{Point, Scenario};
 
@@ -18,11 +19,12 @@ const TOP: f64 = 34.0;
 const TITLE: f64 = 208.0;
 
 /// A metric that is shown as a heat map.
-pub(super) struct Metric {
-    pub(super) title: &'static str,
+struct Metric {
+    title: &'static str,
     quantity: Quantity,
-    number: fn(&Point) -> Option<f64>,
-    show: fn(f64) -> String,
+    number: fn(&Point, &ClientStats) -> Option<f64>,
+    /// `None` for stale reads, of which none seen is not the same as none possible.
+    show: Option<fn(f64) -> String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,41 +38,41 @@ fn millis(nanos: f64) -> String {
     wording::millis(nanos, 1)
 }
 
-pub(super) const METRICS: [Metric; 5] = [
+const METRICS: [Metric; 5] = [
     Metric {
         title: "stale reads",
-        number: |point| point.measured.all.stale().map(|stale| stale.value),
+        number: |_, seen| seen.stale_reads().map(|stale| stale.value),
         quantity: Quantity::Share,
-        show: wording::percent_in_table,
+        show: None,
     },
     Metric {
         title: "reads, p99 in ms",
-        number: |point| point.measured.all.reads.quantile(0.99).map(|time| time as f64),
+        number: |_, seen| seen.reads.quantile(0.99).map(|time| time as f64),
         quantity: Quantity::Latency,
-        show: millis,
+        show: Some(millis),
     },
     Metric {
         title: "writes, p99 in ms",
-        number: |point| point.measured.all.writes.quantile(0.99).map(|time| time as f64),
+        number: |_, seen| seen.writes.quantile(0.99).map(|time| time as f64),
         quantity: Quantity::Latency,
-        show: millis,
+        show: Some(millis),
     },
     Metric {
         title: "failed operations",
-        number: |point| point.measured.all.availability().map(|share| 1.0 - share.value),
+        number: |_, seen| seen.availability().map(|share| 1.0 - share.value),
         quantity: Quantity::Share,
-        show: wording::percent_in_table,
+        show: Some(wording::percent_in_table),
     },
     Metric {
         title: "messages per op",
-        number: |point| point.measured.messages().map(|count| count.value),
+        number: |point, _| point.measured.messages().map(|count| count.value),
         quantity: Quantity::Messages,
-        show: |count| format!("{count:.1}"),
+        show: Some(|count| format!("{count:.1}")),
     },
 ];
 
 pub(super) const LEGEND: &str = "Redder is worse, on one scale for each quantity. Full red: 100 times the least value \
-                                 of any map, or 10 % of operations. Blue border: R + W > N.";
+                                 of any map, or 10 % of operations. Blue border: R + W > N. After <, no stale read was seen.";
 
 impl ComparisonReport<'_> {
     fn config(&self, point: &Point) -> &Configuration {
@@ -91,11 +93,10 @@ impl ComparisonReport<'_> {
     /// How bad a value is, from 0 to 1: linear for shares, and otherwise logarithmic.
     fn badness(&self, quantity: Quantity, number: f64) -> f64 {
         let metrics = || METRICS.iter().filter(|metric| metric.quantity == quantity);
-        let all = self
-            .results
-            .points
-            .iter()
-            .flat_map(|point| metrics().filter_map(|metric| (metric.number)(point)));
+        let all = self.results.points.iter().flat_map(|point| {
+            let groups = point.measured.zones.iter().chain([&point.measured.all]);
+            groups.flat_map(move |seen| metrics().filter_map(move |it| (it.number)(point, seen)))
+        });
         let least = all.filter(|number| *number > 0.0).fold(f64::MAX, f64::min);
         let badness = if quantity == Quantity::Share {
             number * 10.0
@@ -105,8 +106,30 @@ impl ComparisonReport<'_> {
         badness.clamp(0.0, 1.0)
     }
 
+    /// A row of maps with its heading: for each zone if zones differ, and otherwise for all clients.
+    pub(super) fn heat_maps(
+        &self,
+        group: &Group,
+        scenario: Scenario,
+    ) -> Vec<(String, Vec<Picture>)> {
+        let mut zones: Vec<_> = self.zones_that_differ(scenario).into_iter().map(Some).collect();
+        zones.extend(zones.is_empty().then_some(None));
+        let row = |zone: Option<&str>| {
+            let clients = zone.map(|zone| format!(", clients in {zone}")).unwrap_or_default();
+            let maps = METRICS.iter().map(|metric| self.heat_map(metric, group, scenario, zone));
+            (format!("{}{clients}", group.name), maps.collect())
+        };
+        zones.into_iter().map(row).collect()
+    }
+
     /// The configurations of a group as tiles, with R down and W across.
-    pub(super) fn heat_map(&self, metric: &Metric, group: &Group, scenario: Scenario) -> Picture {
+    fn heat_map(
+        &self,
+        metric: &Metric,
+        group: &Group,
+        scenario: Scenario,
+        zone: Option<&str>,
+    ) -> Picture {
         let [rs, ws] = self.sizes(group);
         let left = |column: usize| LEFT + column as f64 * TILE;
         let top = |line: usize| TOP + line as f64 * TILE;
@@ -122,11 +145,12 @@ impl ComparisonReport<'_> {
                 (text("end soft", (LEFT - 8.0, top(line) + TILE / 2.0 + 5.0), &format!("R={r}")))
             }
             @for point in points {
-                @if let Some(number) = (metric.number)(point) {
+                @if let Some((seen, number)) = self.clients_of(point, zone).and_then(|seen| Some((seen, (metric.number)(point, seen)?))) {
+                    @let figure = metric.show.map_or_else(|| self.stale_share(point, seen), |show| show(number));
                     @let config = self.config(point);
                     @let y = top(rs.partition_point(|r| *r < config.r));
                     @let x = left(ws.partition_point(|w| *w < config.w));
-                    (tile((x, y), config, self.badness(metric.quantity, number), &(metric.show)(number)))
+                    (tile((x, y), config, self.badness(metric.quantity, number), &figure))
                 }
             }
         };

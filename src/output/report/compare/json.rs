@@ -5,6 +5,7 @@ use quorate_runs::campaigns::compare::verdict::{database, full_name, row_name};
 use quorate_runs::campaigns::compare::{
     Bottleneck, Capacity, ClientStats, Placed, Point, Row, Scenario, Standing, Times, stale_bound,
 };
+use quorate_runs::campaigns::ranking::ties;
 use serde_json::{Value as Json, json};
 
 use super::choice::ChoiceReport;
@@ -59,15 +60,18 @@ impl ComparisonReport<'_> {
     /// The rows that could be recommended, the best first.
     fn ranking(&self) -> Vec<Json> {
         let choice = ChoiceReport(self.choice());
-        let one = |placed: &Placed| {
+        let ties = ties(&choice.entries());
+        let one = |(place, placed): (usize, &Placed)| {
+            let unknown: Vec<&str> = placed.entry.unknown.iter().map(|it| it.name()).collect();
             let (entry, name) = (&placed.entry, full_name(&self.plan.rows[placed.row]));
             let missed: Vec<&str> = entry.missed.iter().map(|it| it.name()).collect();
             json!({
                 "name": name, "unmet": missed, "failures": entry.safety.failures, "durable": entry.safety.is_durable,
-                "typical_ns": entry.wait, "lost": choice.lost(placed.row),
+                "typical_ns": entry.wait, "lost": choice.lost(placed.row), "unknown": unknown,
+                "copies": entry.safety.copies.count, "tie": ties.contains(&place),
             })
         };
-        self.results.ranking(self.plan).iter().map(one).collect()
+        choice.ranking.iter().enumerate().map(one).collect()
     }
 
     fn cell(&self, point: &Point) -> Json {
@@ -135,6 +139,8 @@ fn seen(seen: &ClientStats) -> Json {
         "write_ns": times(&seen.writes),
         "availability": seen.availability(),
         "stale": seen.stale(),
+        "stale_reads": seen.stale_reads(),
+        "inversions": seen.inversions(),
         "availability_of_runs": seen.of_runs()[0],
         "stale_of_runs": seen.of_runs()[1],
     })

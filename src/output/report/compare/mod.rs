@@ -22,8 +22,11 @@ mod table;
 use std::ops::Deref;
 
 use quorate_harness::support::wording::{millis_in_table, percent_in_table, percentile};
-use quorate_runs::campaigns::compare::verdict::{Compared, rate};
+use quorate_runs::campaigns::compare::verdict::{Compared, Of, READS, WRITES, rate};
+use quorate_runs::campaigns::compare::{ClientStats, Point, Scenario};
 use quorate_runs::campaigns::statistics::Estimate;
+
+use super::ranking;
 
 pub use hdr::{HDR_HEADER, hdr_lines};
 pub use page::PageHead;
@@ -37,6 +40,35 @@ impl<'r> Deref for ComparisonReport<'r> {
 
     fn deref(&self) -> &Self::Target {
         &self.0
+    }
+}
+
+impl ComparisonReport<'_> {
+    fn stale_share(&self, point: &Point, seen: &ClientStats) -> String {
+        ranking::stale_share(seen, self.row(point).guarantee(point.scenario))
+    }
+
+    /// The zones with clients, if their medians differ in some row under this condition.
+    fn zones_that_differ(&self, scenario: Scenario) -> Vec<&str> {
+        let differs = |point: &&Point| {
+            let medians =
+                |of: Of| point.measured.zones.iter().filter_map(move |it| of(it).quantile(0.5));
+            [READS, WRITES].into_iter().any(|of| ranking::spread_of_zones(medians(of)).is_some())
+        };
+        let mut names = Vec::new();
+        for point in self.results.first(scenario).into_iter().filter(differs) {
+            for (zone, seen) in self.row(point).zones.iter().zip(&point.measured.zones) {
+                let is_new = seen.availability().is_some() && !names.contains(&zone.name.as_str());
+                names.extend(is_new.then_some(zone.name.as_str()));
+            }
+        }
+        names
+    }
+
+    /// The clients of a point in a zone, or all of them.
+    fn clients_of<'p>(&self, point: &'p Point, zone: Option<&str>) -> Option<&'p ClientStats> {
+        let Some(zone) = zone else { return Some(&point.measured.all) };
+        point.measured.zones.get(self.row(point).zones.iter().position(|it| it.name == zone)?)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use quorate_runs::campaigns::compare::verdict::Of;
-use quorate_runs::campaigns::compare::{Point, Scenario};
+use quorate_runs::campaigns::compare::{ClientStats, Point, Scenario};
 use quorate_runs::campaigns::ranking::Safety;
 
 use super::chart::{bar_across, dot, inked};
@@ -21,16 +21,24 @@ const GAP: f64 = 44.0;
 const SPREAD: f64 = 6.5;
 const NAME_MOST: usize = 44;
 /// The columns beside the latencies: the two lines of each title, and where it begins.
-const COLUMNS: [([&str; 2], f64); 5] = [
+const COLUMNS: [([&str; 2], f64); 6] = [
     (["", "Errors"], 0.0),
     (["Stale", "reads"], 60.0),
-    (["Failures", "survived"], 118.0),
-    (["Writes are", "durable"], 196.0),
-    (["", "Guarantee"], 288.0),
+    (["", "Copies"], 124.0),
+    (["Failures", "survived"], 186.0),
+    (["Writes are", "durable"], 264.0),
+    (["", "Guarantee"], 356.0),
 ];
 
 /// A row, and why it is not recommended, as a clause.
 pub(super) type Loss = (usize, String);
+
+/// The clients of a row in one zone, or all of them.
+struct Line<'p> {
+    zone: Option<&'p str>,
+    seen: &'p ClientStats,
+    predicted: Option<&'p ClientStats>,
+}
 
 fn loss_of(point: &Point, losses: &[Loss]) -> Option<String> {
     let (_, why) = losses.iter().find(|(row, _)| *row == point.row)?;
@@ -38,9 +46,9 @@ fn loss_of(point: &Point, losses: &[Loss]) -> Option<String> {
 }
 
 /// The median and the 99th percentile of some operations, above and below a height, and the predicted median.
-fn latencies(axis: &Axis, point: &Point, times: Of, y: f64) -> Markup {
-    let measured = times(&point.measured.all).percentiles().into_iter().flatten().map(in_millis);
-    let predicted = point.predicted.as_ref().and_then(|model| quantile(times(&model.all), 0.5));
+fn latencies(axis: &Axis, line: &Line<'_>, times: Of, y: f64) -> Markup {
+    let measured = times(line.seen).percentiles().into_iter().flatten().map(in_millis);
+    let predicted = line.predicted.and_then(|model| quantile(times(model), 0.5));
     html! {
         @for (time, (y, is_median)) in measured.zip([(y - SPREAD, true), (y + SPREAD, false)]) {
             (bar_across(axis, time, y))
@@ -65,6 +73,23 @@ impl ComparisonReport<'_> {
         name_within(if is_cut { &own } else { &name }, NAME_MOST)
     }
 
+    /// A line for each zone if zones differ, and otherwise one.
+    fn zone_lines<'p>(&'p self, point: &'p Point) -> Vec<Line<'p>> {
+        let line = |zone: &'p str| {
+            let predicted = point.predicted_in(self.row(point), zone);
+            Some(Line { zone: Some(zone), seen: self.clients_of(point, Some(zone))?, predicted })
+        };
+        let mut lines: Vec<_> =
+            self.zones_that_differ(point.scenario).into_iter().filter_map(line).collect();
+        let predicted = point.predicted.as_ref().map(|model| &model.all);
+        lines.extend(lines.is_empty().then_some(Line {
+            zone: None,
+            seen: &point.measured.all,
+            predicted,
+        }));
+        lines
+    }
+
     /// What the marks mean, and why the marked row won.
     fn captions(&self, points: &[&Point], chosen: Option<usize>) -> Vec<String> {
         let predicted = if points.iter().any(|point| point.predicted.is_some()) {
@@ -81,7 +106,7 @@ impl ComparisonReport<'_> {
         let why = choice
             .why()
             .filter(|_| choice.row() == chosen)
-            .map(|(why, _)| format!(": {why}"))
+            .map(|why| format!(": {why}"))
             .unwrap_or_default();
         [key]
             .into_iter()
@@ -90,7 +115,7 @@ impl ComparisonReport<'_> {
     }
 
     /// What stands in the [`COLUMNS`].
-    fn cells(&self, point: &Point, choice: &ChoiceReport<'_>) -> [String; 5] {
+    fn cells(&self, point: &Point, choice: &ChoiceReport<'_>) -> [String; 6] {
         let (row, seen) = (self.row(point), &point.measured.all);
         let safety = choice
             .of(point.row)
@@ -100,7 +125,8 @@ impl ComparisonReport<'_> {
             |share: Option<f64>| shown(share.filter(|_| row.untimed.is_none()), percent_in_table);
         [
             share(seen.availability().map(|ok| 1.0 - ok.value)),
-            share(seen.stale().map(|stale| stale.value)),
+            if row.untimed.is_none() { self.stale_share(point, seen) } else { "-".to_owned() },
+            safety.map_or("-".to_owned(), |it| it.copies.count.to_string()),
             safety.map_or_else(|| row.failures(), |it| it.failures).to_string(),
             safety.map_or("-", |it| if it.is_durable { "yes" } else { "no" }).to_owned(),
             row.guarantee(point.scenario).name().to_owned(),
@@ -110,7 +136,8 @@ impl ComparisonReport<'_> {
     /// The axis that the latencies of all these points share.
     fn latency_axis(&self, points: &[&Point]) -> Axis {
         let timed = self.timed(points.to_vec()).into_iter();
-        let all = timed.flat_map(|point| point.measured.all.percentiles()).flatten();
+        let all =
+            timed.flat_map(|it| self.zone_lines(it)).flat_map(|it| it.seen.percentiles()).flatten();
         Axis::suiting(&all.map(|time| in_millis(time).value).collect::<Vec<_>>())
     }
 
@@ -123,12 +150,12 @@ impl ComparisonReport<'_> {
     ) -> Markup {
         let (points, choice) = (self.results.first(scenario), ChoiceReport(self.choice()));
         let axis = self.latency_axis(&points).placed([58.0, 320.0 - GAP]);
-        let chart = |point: &Point| {
+        let chart = |point: &Point, line: &Line<'_>| {
             let content = html! {
                 @for shape in axis.across("latency, ms", [0.0, 2.0 * LINE]) { (shape) }
                 @for ((title, times), y) in FUNCTIONS.into_iter().zip([0.5 * LINE, 1.5 * LINE]) {
                     (text("", (0.0, y + 4.0), title))
-                    (inked(point.row, &self.name(point.row), &latencies(&axis, point, times, y)))
+                    (inked(point.row, &self.name(point.row), &latencies(&axis, line, times, y)))
                 }
             };
             let label = "Latency of reads and writes".to_owned();
@@ -139,7 +166,9 @@ impl ComparisonReport<'_> {
                 @for point in &points {
                     li class=[(chosen == Some(point.row)).then_some("chosen")] {
                         p { strong { (point.row + 1) "\u{2002}" (self.name(point.row)) } }
-                        @if self.row(point).untimed.is_some() { p.note { "The latency is not modelled." } } @else { (chart(point)) }
+                        @if self.row(point).untimed.is_some() { p.note { "The latency is not modelled." } } @else {
+                            @for line in self.zone_lines(point) { @if let Some(zone) = line.zone { p.note { "Clients in " (zone) } } (chart(point, &line)) }
+                        }
                         p { @for (cell, (title, _)) in self.cells(point, &choice).iter().zip(COLUMNS) { (title.join(" ").trim()) ": " (cell) ". " } }
                         @if let Some(why) = loss_of(point, losses) { p.note { (why) } }
                     }
@@ -164,17 +193,21 @@ impl ComparisonReport<'_> {
         let widest = |letters: &dyn Fn(&Point) -> usize| {
             points.iter().map(|point| letters(point)).max().unwrap_or(0) as f64 * LETTER
         };
-        let left = (widest(&|point| name(point).chars().count()) * 1.15 + 28.0).round();
+        let zones =
+            self.zones_that_differ(scenario).into_iter().map(|zone| zone.chars().count() + 2);
+        let zones = zones.max().unwrap_or(0) as f64 * LETTER;
+        let left = (widest(&|point| name(point).chars().count()) * 1.15 + zones + 28.0).round();
+        let tall = |point: &Point| LINE * self.zone_lines(point).len() as f64;
         let right = left + 2.0 * (PANEL + GAP);
         let height_of = |points: &[&Point]| -> f64 {
             points
                 .iter()
-                .map(|point| LINE + loss_of(point, losses).map_or(0.0, |_| LOSS_LINE))
+                .map(|point| tall(point) + loss_of(point, losses).map_or(0.0, |_| LOSS_LINE))
                 .sum()
         };
         let (top, bottom) = (46.0, 46.0 + height_of(&points));
         let captions = self.captions(&points, chosen);
-        let width = right + COLUMNS[4].1 + 16.0 + widest(&|point| cells(point)[4].len().max(11));
+        let width = right + COLUMNS[5].1 + 16.0 + widest(&|point| cells(point)[5].len().max(11));
         let width = width
             .max(24.0 + 0.85 * widest(&|point| loss_of(point, losses).map_or(0, |why| why.len())));
         let size = (width.round(), bottom + 46.0 + 20.0 * captions.len() as f64);
@@ -182,7 +215,7 @@ impl ComparisonReport<'_> {
         let middle = |place: usize| top + height_of(&points[..place]) + LINE / 2.0;
         let content = html! {
             @if let Some(place) = points.iter().position(|point| Some(point.row) == chosen) {
-                (rect("chosen", (0.0, middle(place) - LINE / 2.0), (size.0, LINE), 0))
+                (rect("chosen", (0.0, middle(place) - LINE / 2.0), (size.0, tall(points[place])), 0))
             }
             @for (start, (title, times)) in [left, left + PANEL + GAP].into_iter().zip(FUNCTIONS) {
                 @let axis = axis.clone().placed([start, start + PANEL]);
@@ -192,7 +225,9 @@ impl ComparisonReport<'_> {
                     @if self.row(point).untimed.is_some() {
                         (text("soft", (start + 4.0, middle(place) + 4.0), "not modelled"))
                     } @else {
-                        (inked(point.row, &self.name(point.row), &latencies(&axis, point, times, middle(place))))
+                        @for (at, line) in self.zone_lines(point).iter().enumerate() {
+                            (inked(point.row, &self.name(point.row), &latencies(&axis, line, times, middle(place) + LINE * at as f64)))
+                        }
                     }
                 }
             }
@@ -203,7 +238,10 @@ impl ComparisonReport<'_> {
                 @let y = middle(place) + 4.0;
                 @let weight = if Some(point.row) == chosen { "strong" } else { "" };
                 (text(weight, (6.0, y), &name(point)))
-                @if let Some(why) = loss_of(point, losses) { (text("soft lost", (18.0, y + LOSS_LINE + 3.0), &why)) }
+                @if let Some(why) = loss_of(point, losses) { (text("soft lost", (18.0, y + tall(point) - LINE + LOSS_LINE + 3.0), &why)) }
+                @for (at, zone) in self.zone_lines(point).iter().filter_map(|line| line.zone).enumerate() {
+                    (text("end soft", (left - 10.0, y + LINE * at as f64), zone))
+                }
                 @for (cell, (_, x)) in cells(point).iter().zip(COLUMNS) { (text(weight, (right + x, y), cell)) }
             }
             @for (place, caption) in captions.iter().enumerate() {

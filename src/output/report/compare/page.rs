@@ -13,7 +13,7 @@ use quorate_runs::campaigns::statistics::Estimate;
 
 use super::chart::inked;
 use super::choice::ChoiceReport;
-use super::heat::{LEGEND, METRICS};
+use super::heat::LEGEND;
 use super::names::troubles;
 use super::overview::Loss;
 use super::risks::{LOSS_COLUMNS, Losses};
@@ -197,9 +197,9 @@ impl ComparisonReport<'_> {
                     @for chart in self.percentile_curves(scenario) { (chart) }
                     @if let Some(chart) = self.staleness_chart(scenario, chosen) { (chart) }
                 }
-                @for group in &groups {
-                    h3 { (group.name) }
-                    div.maps { @for metric in &METRICS { (self.heat_map(metric, group, scenario).element()) } }
+                @for (heading, maps) in groups.iter().flat_map(|group| self.heat_maps(group, scenario)) {
+                    h3 { (heading) }
+                    div.maps { @for map in maps { (map.element()) } }
                 }
                 @if !groups.is_empty() { p.note { (LEGEND) } }
                 h3 { "All figures" }
@@ -264,6 +264,9 @@ impl ComparisonReport<'_> {
         if let Some(why) = row.untimed {
             return html! { tr class=(class) { td { (row_name(row)) } td colspan="11" { "not modelled: " (why) } td { (self.verdict(&[point])) } } };
         }
+        let line = |class, name: &str, rates, seen, remark: &str| {
+            line([class, name], rates, seen, [&self.stale_share(point, seen), remark])
+        };
         let predicted =
             |seen| line("predicted", "predicted", Default::default(), seen, "simulated");
         let zones = row.zones.iter().zip(&point.measured.zones);
@@ -278,7 +281,12 @@ impl ComparisonReport<'_> {
     }
 }
 
-fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark: &str) -> Markup {
+fn line(
+    [class, name]: [&str; 2],
+    rates: [String; 2],
+    seen: &ClientStats,
+    [stale, remark]: [&str; 2],
+) -> Markup {
     let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
     html! {
         tr class=(class) {
@@ -291,7 +299,7 @@ fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark:
                 td { (shown(times.quantile(0.999).map(|time| time as f64), millis_in_table)) }
             }
             td { (shown(value(seen.availability()).map(|ok| 1.0 - ok), percent_in_table)) }
-            td { (shown(value(seen.stale()), percent_in_table)) }
+            td { (stale) }
             td { (shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table)) }
             td { (remark) }
         }

@@ -142,7 +142,7 @@ impl ComparisonReport<'_> {
                 .sum();
             Some((
                 in_millis(Estimate { value, low: value - half, high: value + half }),
-                scaled(seen.stale()?, 100.0),
+                scaled(seen.stale_reads()?, 100.0),
             ))
         };
         let points = self.timed(self.results.first(scenario)).into_iter();

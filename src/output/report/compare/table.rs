@@ -38,7 +38,10 @@ impl ComparisonReport<'_> {
         out.push('\n');
         let legend = [
             ("±", &*notes),
-            ("share", "The share of reads that returned an old value."),
+            (
+                "share",
+                "The share of stale reads. After <, none was seen, and this is the upper bound.",
+            ),
             ("age", "How long such a value had been out of date (p99)."),
             (
                 "*",
@@ -184,7 +187,7 @@ impl ComparisonReport<'_> {
         for point in points {
             let name = if is_single { name.clone() } else { format!("    {}/s", rate(point.rate)) };
             if points.len() > 1 || is_single {
-                out += &figures(&name, point, &point.measured.all, Some(point));
+                out += &self.lines_of(&name, point, &point.measured.all, Some(point));
                 out += &predicted(point.predicted.as_ref().map(|model| &model.all));
             } else {
                 out += &self.zones(point);
@@ -214,7 +217,7 @@ impl ComparisonReport<'_> {
         let mut out = String::new();
         for (zone, seen) in row.zones.iter().zip(&point.measured.zones) {
             if seen.availability().is_some() {
-                out += &figures(&format!("    {}", zone.name), point, seen, None);
+                out += &self.lines_of(&format!("    {}", zone.name), point, seen, None);
                 out += &predicted(point.predicted_in(row, &zone.name));
             }
         }
@@ -232,30 +235,43 @@ fn line(name: &str, times: &[impl AsRef<str>], others: &[impl AsRef<str>]) -> St
     out.trim_end().to_owned() + "\n"
 }
 
-/// The latencies and the other figures of some clients. `all` is the point if these are all of its clients.
-pub(super) fn cells(point: &Point, seen: &ClientStats, all: Option<&Point>) -> [[String; 4]; 2] {
-    let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
-    let percentiles = seen.percentiles();
-    let count = |seen: &ClientStats| (seen.reads.count() + seen.writes.count()) as f64;
-    let share = all.map_or_else(|| count(seen) / count(&point.measured.all).max(1.0), |_| 1.0);
-    let others = [
-        shown(value(point.measured.throughput()).map(|all| all * share), rate),
-        shown(value(seen.availability()).map(|ok| 1.0 - ok), percent_in_table),
-        shown(value(seen.stale()), percent_in_table),
-        shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table),
-    ];
-    [percentiles.map(|time| shown(value(time), millis_in_table)), others]
-}
-
-/// The same as a line, and a line with their intervals.
-fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -> String {
-    let [times, others] = cells(point, seen, all);
-    let mut out = line(name, &times, &others);
-    let margins = seen.percentiles().map(margin);
-    if margins.iter().any(|margin| !margin.is_empty()) {
-        out += &line("", &margins, &[""]);
+impl ComparisonReport<'_> {
+    /// The latencies and the other figures of some clients. `all` is the point if these are all of its clients.
+    pub(super) fn cells_of(
+        &self,
+        point: &Point,
+        seen: &ClientStats,
+        all: Option<&Point>,
+    ) -> [[String; 4]; 2] {
+        let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
+        let percentiles = seen.percentiles();
+        let count = |seen: &ClientStats| (seen.reads.count() + seen.writes.count()) as f64;
+        let share = all.map_or_else(|| count(seen) / count(&point.measured.all).max(1.0), |_| 1.0);
+        let others = [
+            shown(value(point.measured.throughput()).map(|all| all * share), rate),
+            shown(value(seen.availability()).map(|ok| 1.0 - ok), percent_in_table),
+            self.stale_share(point, seen),
+            shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table),
+        ];
+        [percentiles.map(|time| shown(value(time), millis_in_table)), others]
     }
-    out
+
+    /// The same as a line, and a line with their intervals.
+    fn lines_of(
+        &self,
+        name: &str,
+        point: &Point,
+        seen: &ClientStats,
+        all: Option<&Point>,
+    ) -> String {
+        let [times, others] = self.cells_of(point, seen, all);
+        let mut out = line(name, &times, &others);
+        let margins = seen.percentiles().map(margin);
+        if margins.iter().any(|margin| !margin.is_empty()) {
+            out += &line("", &margins, &[""]);
+        }
+        out
+    }
 }
 
 fn predicted(seen: Option<&ClientStats>) -> String {

@@ -13,8 +13,7 @@ use crate::report::text::guarantee;
 
 const STYLES: &str = "In an atomic store, a read writes its value back to W replicas, and a write first asks R replicas for the \
                       latest version. A last-write-wins store does neither.";
-const LOWER_VERSION: &str =
-    " With these quorums, a write to an atomic store can miss the latest version, and lose to an older write.";
+const LOWER_VERSION: &str = " With these quorums, a write to an atomic store can miss the latest version, and lose to an older write.";
 
 pub(in crate::report) fn assumptions(facts: &mut Facts, rank: Rank, all: &[Assumption]) {
     facts.sentences(rank, ASSUMES, &all.iter().map(ToString::to_string).collect::<Vec<_>>());
@@ -120,7 +119,9 @@ impl Explained<'_> {
             let loss = if self.too_small().is_some() { LOWER_VERSION } else { "" };
             facts.paragraph(
                 Rank::Decides,
-                &format!("{STYLES}{loss} Commands assume an atomic store, unless you add {choice}."),
+                &format!(
+                    "{STYLES}{loss} Commands assume an atomic store, unless you add {choice}."
+                ),
             );
         } else {
             // The line with the guarantee says more about consistency.

@@ -8,11 +8,11 @@ mod settings;
 mod steps;
 mod survival;
 
-use quorate_knowledge::explain::Unmet;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::{capitalised, sentence};
 use quorate_knowledge::cluster::{Deployment, Unknown};
 use quorate_knowledge::databases::settings::{PlainStore, STYLE, Style};
+use quorate_knowledge::explain::Unmet;
 use quorate_knowledge::explain::{Answers, Conclusion, Outcome, Requirement, Review, operations};
 use quorate_knowledge::topology::some_of;
 use quorate_runs::answer::{Answer, Facts, Lead, Rank, WARNING};
@@ -128,7 +128,8 @@ impl Explained<'_> {
 
     /// Whether the verdict already says that the quorums are too small.
     fn is_refuted_by_sizes(&self) -> bool {
-        self.weak_consistency().is_some() && self.too_small().is_some() || self.loses_by_sizes().is_some()
+        self.weak_consistency().is_some() && self.too_small().is_some()
+            || self.loses_by_sizes().is_some()
     }
 
     /// What the input leaves open, and may make the answer wrong.
@@ -293,11 +294,9 @@ impl Explained<'_> {
                     "A last-write-wins store would fail: {why}. If yours is one, add {option}."
                 ))
             }
-            (Outcome::Failed(_), Outcome::Passed(_)) => {
-                Some(format!(
-                    "A last-write-wins store would meet these requirements, if its clocks agree. If yours is one, add {option}."
-                ))
-            }
+            (Outcome::Failed(_), Outcome::Passed(_)) => Some(format!(
+                "A last-write-wins store would meet these requirements, if its clocks agree. If yours is one, add {option}."
+            )),
             _ => None,
         }
     }

@@ -193,8 +193,11 @@ impl NightReport<'_> {
         }
         // Shrinking removes nodes, so the example need not have the quorums of the campaign.
         if let Some(Configuration { n, r, w, protocol, .. }) = script.map(|script| script.config) {
-            let quorums =
-                if protocol.has(Setting::R) { format!(", R = {r}, W = {w}") } else { String::new() };
+            let quorums = if protocol.has(Setting::R) {
+                format!(", R = {r}, W = {w}")
+            } else {
+                String::new()
+            };
             let text = format!("This example is a shrunk run with N = {n}{quorums}.");
             facts.entry(Rank::Decides, "shrunk", &text);
         }

@@ -16,7 +16,7 @@ use quorate_knowledge::guarantee::{
 use quorate_knowledge::topology::Domain;
 
 use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
-use crate::campaigns::ranking::{self, Entry, Safety};
+use crate::campaigns::ranking::{self, Changes, Copies, Entry, Safety, Within};
 use crate::judge::Judgement;
 
 /// With an interval beyond this share of a median, a tie says more about the rounds than about the configurations.
@@ -53,6 +53,10 @@ pub struct Placed {
     pub entry: Entry,
     /// Why it misses each requirement, as a clause.
     pub reasons: Vec<(Missed, String)>,
+}
+
+pub(super) fn entries(all: &[Placed]) -> Vec<Entry> {
+    all.iter().map(|placed| placed.entry.clone()).collect()
 }
 
 /// 3 for the strongest guarantee of an object, 2 for no stale reads, 1 for less, 0 for none.
@@ -97,18 +101,16 @@ impl Row {
         self.workload.real().is_some_and(|real| real.spec().clients.is_multiplexed)
     }
 
-    /// How far it is from the defaults of its database.
-    fn changes(&self) -> usize {
+    fn changes(&self) -> Changes {
         let Some(real) = self.workload.real() else {
             let choice = self.answer.as_ref().and_then(|it| it.guarantee.config.choice().ok());
-            return choice.map_or(0, |choice| choice.arguments().len());
+            return choice.map(|choice| Changes::of(&choice)).unwrap_or_default();
         };
         let facts = real.system.facts();
         let modes = [(facts.reads, real.modes.read), (facts.writes, real.modes.write)];
-        modes
-            .iter()
-            .filter(|(all, own)| all.first().is_some_and(|usual| usual.name != *own))
-            .count()
+        let changed =
+            modes.iter().filter(|(all, own)| all.first().is_some_and(|it| it.name != *own));
+        Changes { is_unusual: false, count: changed.count() }
     }
 
     /// How many arbitrary nodes may fail without stopping reads or writes, by the rule of its system if it has one.
@@ -225,8 +227,16 @@ impl Row {
             ),
             availability,
         };
+        let copies = Copies::of(copies, config.n);
         (
-            Safety { condition, is_durable, copies, is_synced: true, failures, is_fresh: true },
+            Safety {
+                condition,
+                needs_no_clocks: true,
+                is_durable,
+                copies,
+                is_synced: true,
+                failures,
+            },
             guaranteed,
         )
     }
@@ -337,23 +347,23 @@ impl Benchmark {
     }
 }
 
-/// Why a point does not show that at most this share of its reads is stale while there are no faults, as a clause.
-fn too_stale(row: &Row, point: &Point, most: f64) -> Option<String> {
-    let seen = &point.measured.all;
-    let share = Estimate::share(seen.ages.count(), seen.reads.count());
+/// Whether a point shows that at most this share of its reads is stale while there are no faults. If not, a clause says why.
+fn staleness(row: &Row, point: &Point, most: f64) -> (Within, String) {
     if row.untimed.is_some() {
-        Some("its stale reads are not modelled".to_owned())
-    } else if point.scenario != Scenario::Healthy || seen.stale().is_none() || !row.has_writes() {
-        Some(
-            "its stale reads are only known from a load with writes under the condition healthy"
-                .to_owned(),
-        )
-    } else if share.value > most {
-        Some(format!("{} of its reads were stale", percent_in_table(share.value)))
-    } else {
-        (share.high > most)
-            .then(|| format!("up to {} of its reads may be stale", percent_in_table(share.high)))
+        return (Within::No, "its stale reads are not modelled".to_owned());
     }
+    let is_known = point.scenario == Scenario::Healthy && row.has_writes();
+    let Some(share) = point.measured.all.stale_reads().filter(|_| is_known) else {
+        let why =
+            "its stale reads are only known from a load with writes under the condition healthy";
+        return (Within::No, why.to_owned());
+    };
+    let why = if share.low > most {
+        format!("{} of its reads were stale", percent_in_table(share.value))
+    } else {
+        format!("up to {} of its reads may be stale", percent_in_table(share.high))
+    };
+    (Within::of(share, most), why)
 }
 
 impl Benchmark {
@@ -379,8 +389,13 @@ impl Results {
         let (required, newest) = (plan.requirements(), plan.rows.last().map(|row| &row.build));
         let rows = (0..plan.rows.len()).filter(|row| Some(&plan.rows[*row].build) == newest);
         let all: Vec<Placed> = rows.filter_map(|row| self.placed(plan, row, &required)).collect();
-        let entries: Vec<Entry> = all.iter().map(|it| it.entry.clone()).collect();
-        ranking::order(&entries).into_iter().map(|place| all[place].clone()).collect()
+        ranking::order(&entries(&all)).into_iter().map(|place| all[place].clone()).collect()
+    }
+
+    /// The rows whose further rounds may settle which one is best.
+    pub(super) fn undecided(&self, plan: &Benchmark) -> Vec<usize> {
+        let all = self.ranking(plan);
+        ranking::undecided(&entries(&all)).into_iter().map(|place| all[place].row).collect()
     }
 
     /// The first of the ranking; `None` if fewer than two rows are eligible.
@@ -436,8 +451,6 @@ impl Results {
         }
         // As in `recommend`, the first condition decides on speed and staleness. The others test the guarantee.
         let first = *self.of(place, *plan.scenarios.first()?).first()?;
-        let stale = first.measured.all.stale().map_or(0.0, |stale| stale.value);
-        safety.is_fresh = stale == 0.0;
         if plan.objective.is_some() && row.untimed.is_some() {
             reasons.push((Missed::Latency, "its latency is not modelled".to_owned()));
         } else if plan.objective.is_some() && capacity == 0.0 {
@@ -445,9 +458,11 @@ impl Results {
         }
         let limit =
             plan.demands.staleness.filter(|_| !safety.condition.forbids(Anomaly::StaleRead));
-        reasons.extend(
-            limit.and_then(|most| too_stale(row, first, most)).map(|why| (Missed::Staleness, why)),
-        );
+        let mut unknown = Vec::new();
+        if let Some((within, why)) = limit.map(|most| staleness(row, first, most)) {
+            reasons.extend((within != Within::Yes).then_some((Missed::Staleness, why)));
+            unknown.extend((within == Within::Unknown).then_some(Missed::Staleness));
+        }
         reasons.stable_sort_by_key(|(missed, _)| *missed);
         reasons.dedup_by_key(|(missed, _)| *missed);
         let missed: Vec<Missed> = reasons.iter().map(|(missed, _)| *missed).collect();
@@ -458,8 +473,11 @@ impl Results {
             is_ruled_out: row.is_stopped()
                 || missed
                     .iter()
+                    .filter(|it| !unknown.contains(it))
                     .any(|it| *it == Missed::Latency || plan.demands.stated.contains(it)),
             missed,
+            unknown,
+            stale: first.measured.all.stale_reads().filter(|share| share.value > 0.0),
             safety,
             changes: row.changes(),
             capacity: if plan.rates.are_several() { capacity } else { 0.0 },

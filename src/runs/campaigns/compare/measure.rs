@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
 use quorate_checker::{Anomaly, Assessment, Tolerance};
-use quorate_harness::support::statistics::{Estimate, TimeHistogram, weighted_mean};
+use quorate_harness::support::statistics::{Estimate, NORMAL_95, TimeHistogram, weighted_mean};
 use quorate_harness::support::time::Nanos;
 
 use super::Figures;
-use super::sample::{Bottleneck, Group, Sample};
+use super::sample::{Bottleneck, Group, OldReads, Sample};
 use super::visibility::{Lags, Visibility};
 use crate::judge::Judgement;
 use crate::support::machine::State;
@@ -83,6 +83,20 @@ impl Times {
             let low = if half.is_finite() { (value - half).max(0.0) } else { f64::NEG_INFINITY };
             Some(Estimate { value, low, high: value + half })
         })
+    }
+
+    /// The median, with the interval that follows from the number of operations. It ignores that a machine's speed drifts.
+    fn median_of_operations(&self) -> Option<Estimate> {
+        let half = NORMAL_95 * 0.5 / (self.count() as f64).sqrt();
+        let at = |share: f64| self.quantile(share.clamp(0.0, 1.0)).map(|time| time as f64);
+        Some(Estimate { value: at(0.5)?, low: at(0.5 - half)?, high: at(0.5 + half)? })
+    }
+
+    /// The share of operations that took longer.
+    pub(crate) fn share_above(&self, limit: Nanos) -> Estimate {
+        let buckets = self.histogram().iter_recorded();
+        let above = buckets.filter(|bucket| bucket.value_iterated_to() > limit);
+        Estimate::share(above.map(|bucket| bucket.count_at_value()).sum(), self.count())
     }
 
     /// The medians of its runs, and their 99th percentiles.
@@ -161,6 +175,9 @@ pub struct ClientStats {
     availability: Vec<f64>,
     /// The fraction of stale reads in each run where staleness can be determined.
     stale: Vec<f64>,
+    /// The reads of those runs, and the old ones among them.
+    judged: u64,
+    old: OldReads,
     /// For each stale read, the time since the first write that it missed was acknowledged.
     #[doc(hidden)]
     pub ages: Times,
@@ -175,7 +192,22 @@ impl ClientStats {
     /// The fraction of reads that missed a write acknowledged before they began; `None` without reads, or if written
     /// values are not distinct.
     pub fn stale(&self) -> Option<Estimate> {
-        Estimate::mean(&self.stale)
+        let mean = Estimate::mean(&self.stale)?;
+        // Runs that agree, such as those without a stale read, do not make the share certain.
+        let counted = Estimate::share(self.ages.count(), self.judged);
+        Some(Estimate { high: mean.high.max(counted.high), ..mean })
+    }
+
+    /// The same without new-old inversions. This is what the manual calls stale.
+    #[doc(hidden)]
+    pub fn stale_reads(&self) -> Option<Estimate> {
+        (self.judged > 0).then(|| Estimate::share(self.old.stale, self.judged))
+    }
+
+    /// The fraction of reads that were not stale, but returned an older value than an earlier read.
+    #[doc(hidden)]
+    pub fn inversions(&self) -> Option<Estimate> {
+        (self.judged > 0).then(|| Estimate::share(self.old.inversions, self.judged))
     }
 
     /// The median latencies of reads and writes in nanoseconds, averaged by their numbers.
@@ -198,17 +230,25 @@ impl ClientStats {
     }
 
     /// The medians of reads and writes, weighted by this share of reads. A failed operation counts as a timeout.
-    fn typical_wait(&self, reads: f64, timeout: Nanos) -> Option<Estimate> {
+    fn typical_wait(&self, reads: f64, timeout: Nanos, by_operations: bool) -> Option<Estimate> {
         let ok = self.availability()?;
+        let median = |times: &Times| {
+            if by_operations { times.median_of_operations() } else { times.percentiles()[0] }
+        };
         let medians = [(&self.reads, reads), (&self.writes, 1.0 - reads)];
-        let medians =
-            medians.map(|(times, weight)| Some((times.percentiles()[0]?, weight.max(0.001))));
+        let medians = medians.map(|(times, weight)| Some((median(times)?, weight.max(0.001))));
+        let count = (self.reads.count() + self.writes.count()).max(1) as f64;
+        let errors = if by_operations {
+            NORMAL_95 * ok.value * ((1.0 - ok.value) / count).sqrt()
+        } else {
+            ok.half_width()
+        };
         let of = |part: fn(&Estimate) -> f64| {
             weighted_mean(medians.iter().flatten().map(|(it, weight)| (part(it), *weight)))
                 .unwrap_or(0.0)
         };
         let value = of(|it| it.value) * ok.value + timeout as f64 * (1.0 - ok.value);
-        let half = of(|it| it.high - it.value) + timeout as f64 * ok.half_width();
+        let half = of(|it| (it.high - it.value).max(it.value - it.low)) + timeout as f64 * errors;
         Some(Estimate { value, low: value - half, high: value + half })
     }
 
@@ -220,6 +260,10 @@ impl ClientStats {
         if read > 0 {
             self.stale.push(stale as f64 / read as f64);
         }
+        let old = group.old_reads();
+        self.judged += read;
+        self.old.stale += old.stale;
+        self.old.inversions += old.inversions;
         self.reads.add(&group.reads);
         self.writes.add(&group.writes);
         self.ages.add(&group.ages);
@@ -235,7 +279,7 @@ impl ClientStats {
         relative(self.reads.median())
             && relative(self.writes.median())
             && narrow(self.availability())
-            && narrow(self.stale())
+            && narrow(Estimate::mean(&self.stale))
     }
 }
 
@@ -306,8 +350,8 @@ impl Measurements {
         Some(self.latency()? * ok + timeout as f64 * (1.0 - ok))
     }
 
-    /// The wait by which settings are ranked: for the clients of one zone, or else for the average client. Simulated rows all get the
-    /// same operations, so a single round already tells them apart.
+    /// The wait by which settings are ranked: for the clients of one zone, or else for the average client. Its interval
+    /// follows from the number of operations in a simulation, whose rounds do not drift, and after a single round.
     pub(crate) fn typical_wait(
         &self,
         zone: Option<usize>,
@@ -319,13 +363,12 @@ impl Measurements {
         let groups = zone.and_then(|zone| self.zones.get(zone)).map_or(all, std::slice::from_ref);
         let waits = groups.iter().filter_map(|seen| {
             Some((
-                seen.typical_wait(reads, timeout)?,
+                seen.typical_wait(reads, timeout, is_simulated || self.runs() == 1)?,
                 (seen.reads.count() + seen.writes.count()).max(1) as f64,
             ))
         });
         let value = weighted_mean(waits.clone().map(|(wait, count)| (wait.value, count)))?;
         let half = weighted_mean(waits.map(|(wait, count)| (wait.half_width(), count)))?;
-        let half = if is_simulated && !half.is_finite() { 0.0 } else { half };
         Some(Estimate { value, low: value - half, high: value + half })
     }
 

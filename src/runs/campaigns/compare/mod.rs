@@ -37,7 +37,7 @@ pub use plan::{Benchmark, Length, Objective, Row};
 pub use predict::NodeModel;
 pub use preload::Preload;
 pub use results::{Point, Results, Standing};
-pub use rounds::Step;
+pub use rounds::{Step, Undecided};
 pub use sample::{Bottleneck, Sample};
 pub use sweep::{Capacity, Rates};
 pub use visibility::Visibility;
@@ -114,7 +114,7 @@ pub fn compare(
     cancel: Cancel,
     watch: &mut (dyn FnMut(u64) -> bool + Send),
 ) -> Result<Comparison, RunError> {
-    compare_benchmark(&Benchmark::from(question), cancel, watch)
+    compare_benchmark(&Benchmark::from(question), cancel, watch, &|_| Vec::new())
 }
 
 /// The same with the load of a benchmark, which has one rate.
@@ -122,12 +122,14 @@ pub fn compare_benchmark(
     plan: &Benchmark,
     cancel: Cancel,
     watch: &mut (dyn FnMut(u64) -> bool + Send),
+    undecided: Undecided<'_>,
 ) -> Result<Comparison, RunError> {
     let mut runs = 0..;
-    let mut results = plan.run(cancel, &mut |step| match step {
+    let watch = &mut |step: Step<'_>| match step {
         Step::Begins { .. } => watch(runs.next().unwrap_or_default()),
         _ => true,
-    });
+    };
+    let mut results = plan.run_with(cancel, watch, undecided);
     if let Some(failure) = results.failure.take() {
         return Err(failure);
     }

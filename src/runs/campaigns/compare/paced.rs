@@ -190,6 +190,7 @@ fn group(run: &Run, has: impl Fn(Option<NodeId>) -> bool) -> Group {
         ok: sent().filter(is_ok).count() as u64,
         read: reads.len() as u64,
         stale: ages.count(),
+        old: None,
         reads: times(true),
         writes: times(false),
         ages,

@@ -19,6 +19,11 @@ use crate::support::machine;
 
 /// Minimum number of rounds for a meaningful confidence interval.
 const ROUNDS_LEAST: u32 = 3;
+/// Undecided rows get up to so many times the rounds on real nodes, and up to so many further rounds in the simulator.
+const SETTLING_REAL: u32 = 3;
+const SETTLING_SIMULATED: u32 = 100;
+/// The seeds of those rounds begin here, far from those of the others.
+const SETTLING_SEEDS: u64 = 1 << 32;
 /// Probes must not wait in queues.
 const PROBE_RATE_MOST: f64 = 200.0;
 
@@ -36,6 +41,9 @@ pub enum Step<'s> {
     /// This shard waits for another one.
     Waits { shard: u64 },
 }
+
+/// Given the results so far, the rows that need further rounds.
+pub type Undecided<'u> = &'u dyn Fn(&Results) -> Vec<usize>;
 
 /// Gets each step, and ends the benchmark by returning false.
 type Watch<'w> = &'w mut (dyn FnMut(Step<'_>) -> bool + Send);
@@ -79,6 +87,32 @@ impl Benchmark {
 
     /// Runs all rounds. If that is cancelled or fails, the results have those that were complete.
     pub fn run(&self, cancel: Cancel, watch: Watch<'_>) -> Results {
+        self.run_with(cancel, watch, &|results| results.undecided(self))
+    }
+
+    /// The most rounds that an undecided row gets after the others.
+    fn further_rounds(&self) -> u32 {
+        // Gates and shards need the same rounds for all rows. The room of a cluster that already runs was checked for the planned ones.
+        let is_fixed = self.gate.is_some()
+            || self.is_saved
+            || self.is_paced
+            || self.shard.count > 1
+            || self.rates.are_several()
+            || self.rows.iter().any(|row| row.workload.target.is_existing());
+        match self.scenarios.first() {
+            _ if is_fixed => 0,
+            _ if self.is_simulated() => SETTLING_SIMULATED,
+            Some(Scenario::Healthy) => self.rounds * (SETTLING_REAL - 1),
+            _ => 0,
+        }
+    }
+
+    pub(super) fn run_with(
+        &self,
+        cancel: Cancel,
+        watch: Watch<'_>,
+        undecided: Undecided<'_>,
+    ) -> Results {
         let real = match &self.backend {
             Backend::Processes { program, scratch } if self.is_real() => {
                 Some(BenchmarkCluster::new(self, program, scratch, cancel))
@@ -91,6 +125,9 @@ impl Benchmark {
         let results = Results { is_tight: true, other_load: other_load(), ..Results::default() };
         let mut rounds = Rounds { plan: self, cancel, watch: Mutex::new(watch), real, results };
         let mut ended = rounds.all();
+        if matches!(ended, Ok(true)) {
+            ended = rounds.settle(undecided);
+        }
         let Rounds { real, mut results, watch, .. } = rounds;
         if let Some(mut real) = real {
             results.execution = real.leave(matches!(ended, Ok(true)));
@@ -143,6 +180,39 @@ impl Rounds<'_, '_> {
                 }
             }
             self.real.as_mut().map_or(Ok(()), BenchmarkCluster::heal).map_err(WorldError::from)?;
+        }
+        Ok(true)
+    }
+
+    /// Gives undecided rows further rounds under the first condition. Each look at the results is a further chance of a wrong
+    /// answer, so their rounds double between two looks. Returns false if it was stopped.
+    fn settle(&mut self, undecided: Undecided<'_>) -> Result<bool, RunError> {
+        let (plan, mut seeds) = (self.plan, SETTLING_SEEDS..);
+        let most = (self.results.rounds + plan.further_rounds()) as usize;
+        while plan.further_rounds() > 0 && self.results.violation.is_none() {
+            let rows = undecided(&self.results);
+            let mut points = std::mem::take(&mut self.results.points);
+            let runs = |point: &Point| plan.runs(plan.row(point.row), point.rate).0 as usize;
+            let is_open = |point: &Point| {
+                point.scenario == plan.scenarios[0]
+                    && rows.contains(&point.row)
+                    && (1..most * runs(point)).contains(&point.measured.runs())
+            };
+            let places: Vec<usize> = (0..points.len()).filter(|at| is_open(&points[*at])).collect();
+            let fewest = places.iter().map(|at| &points[*at]).min_by_key(|it| it.measured.runs());
+            let (done, each) = fewest.map_or((0, 1), |point| (point.measured.runs(), runs(point)));
+            let mut goes_on = Ok(true);
+            for run in done..(2 * done).min(most * each) {
+                let seed = Seed(plan.seed.0.wrapping_add(seeds.next().unwrap_or_default()));
+                goes_on = self.round(&mut points, &places, (run / each + 1) as u32, seed);
+                if !matches!(goes_on, Ok(true)) {
+                    break;
+                }
+            }
+            self.results.points = points;
+            if places.is_empty() || !matches!(goes_on, Ok(true)) {
+                return goes_on;
+            }
         }
         Ok(true)
     }

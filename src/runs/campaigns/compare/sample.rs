@@ -13,7 +13,7 @@ use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_knowledge::workloads::RunSpec;
 use serde::{Deserialize, Serialize};
 
-use super::missed::missed_each;
+use super::missed::{Missed, missed_each};
 use super::plan::Trial;
 use super::visibility::Lags;
 use super::{Scenario, Times};
@@ -44,13 +44,23 @@ pub struct Group {
     pub(super) ok: u64,
     /// Reads whose staleness can be determined.
     pub(super) read: u64,
+    /// Those that missed an acknowledged write: the stale reads, and some new-old inversions.
     pub(super) stale: u64,
+    /// `None` in a shard of 0.3.0 and with the method of older releases, which do not tell the two apart.
+    pub(super) old: Option<OldReads>,
     #[serde(with = "super::measure::buckets")]
     pub reads: Times,
     #[serde(with = "super::measure::buckets")]
     pub writes: Times,
     #[serde(with = "super::measure::buckets")]
     pub(super) ages: Times,
+}
+
+/// The reads that returned an old value.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) struct OldReads {
+    pub(super) stale: u64,
+    pub(super) inversions: u64,
 }
 
 /// The measurements of one run.
@@ -84,15 +94,22 @@ pub struct Sample {
     pub(super) lacked_preloaded_keys: bool,
 }
 
-/// A read that succeeded: its node, and how stale it was.
-type Read = (NodeId, Option<Nanos>);
+/// A read that succeeded: its node, and what it missed.
+type Read = (NodeId, Missed);
 
 fn is_ok(served: &Served) -> bool {
     matches!(served.ended, Ended::Ok | Ended::Stale(_))
 }
 
 impl Group {
+    pub(super) fn old_reads(&self) -> OldReads {
+        self.old.unwrap_or(OldReads { stale: self.stale, inversions: 0 })
+    }
+
     fn add_simultaneous(&mut self, other: &Self) {
+        let (own, theirs) = (self.old_reads(), other.old_reads());
+        let (stale, inversions) = (own.stale + theirs.stale, own.inversions + theirs.inversions);
+        self.old = Some(OldReads { stale, inversions });
         self.sent += other.sent;
         self.ok += other.ok;
         self.read += other.read;
@@ -109,14 +126,19 @@ impl Group {
                 sent().filter(|one| is_ok(one) && one.is_write == is_write).map(|one| one.latency),
             )
         };
-        let own = || reads.iter().filter(|(node, _)| has(*node));
-        let ages = Times::of(own().filter_map(|(_, age)| *age));
+        let own = || reads.iter().filter(|(node, _)| has(*node)).map(|(_, missed)| missed);
+        let ages = Times::of(own().filter(|missed| missed.versions > 0).map(|missed| missed.age));
+        let old = OldReads {
+            stale: own().filter(|missed| missed.is_stale).count() as u64,
+            inversions: own().filter(|missed| missed.is_inversion).count() as u64,
+        };
         let [reads, writes] = [false, true].map(times);
         Self {
             sent: sent().count() as u64,
             ok: reads.count() + writes.count(),
             read: own().count() as u64,
             stale: ages.count(),
+            old: Some(old),
             ages,
             reads,
             writes,
@@ -211,9 +233,12 @@ fn staleness(
 ) -> (Vec<Read>, u32, Lags) {
     if workload.clients.registers.object == Object::Log {
         let polls = served.iter().filter(|one| is_ok(one) && !one.is_write);
-        let age = |one: &Served| if let Ended::Stale(age) = one.ended { Some(age) } else { None };
-        let reads: Vec<Read> = polls.map(|one| (one.node, age(one))).collect();
-        let behind = reads.iter().any(|(_, age)| age.is_some());
+        let missed = |one: &Served| match one.ended {
+            Ended::Stale(age) => Missed { versions: 1, age, is_stale: true, is_inversion: false },
+            _ => Missed::default(),
+        };
+        let reads: Vec<Read> = polls.map(|one| (one.node, missed(one))).collect();
+        let behind = reads.iter().any(|(_, missed)| missed.is_stale);
         return (reads, behind.into(), Lags::default());
     }
     let (mut reads, mut behind) = (Vec::new(), 0);
@@ -229,7 +254,7 @@ fn staleness(
         });
         for (read, missed) in all.into_iter().flatten().filter(|(read, _)| is_measured(read)) {
             if let Some(node) = run.asked.node(read) {
-                reads.push((node, (missed.versions > 0).then_some(missed.age)));
+                reads.push((node, missed));
                 behind = behind.max(missed.versions);
             }
         }

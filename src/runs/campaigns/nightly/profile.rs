@@ -229,7 +229,7 @@ fn survives_lost_disk(workload: &RunSpec) -> Option<bool> {
         Some(real) => real.terms(workload.config.n)?,
         None => workload.database.as_ref()?.choice().database_config(),
     };
-    Some(Safety::of_settings(&config)?.copies > 1)
+    Some(Safety::of_settings(&config)?.copies.count > 1)
 }
 
 /// Summaries have a guarantee by its name.

@@ -151,7 +151,8 @@ impl Reach {
                 text += &format!("; {runs} of them had anomalies that the settings allow");
             }
             (runs, _) => {
-                text += &format!("; {runs} of them lost acknowledged writes, which the settings allow");
+                text +=
+                    &format!("; {runs} of them lost acknowledged writes, which the settings allow");
             }
         }
         if let runs @ 1.. = sum(|runs| runs.inconclusive) {

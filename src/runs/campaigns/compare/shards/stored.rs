@@ -21,7 +21,9 @@ use crate::campaigns::compare::{
 use crate::store;
 
 const FILE: &str = "comparison.json";
-const FORMAT: Format = Format { name: "a shard of a comparison", version: 1, earlier: &[] };
+/// Version 2 counts new-old inversions apart from stale reads.
+const FORMAT: Format =
+    Format { name: "a shard of a comparison", version: 2, earlier: &[(1, |_, _| Ok(()))] };
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ShardRun {

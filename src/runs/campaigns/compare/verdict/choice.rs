@@ -4,6 +4,8 @@ use quorate_knowledge::guarantee::Missed;
 
 use super::{Compared, database};
 use crate::campaigns::compare::Placed;
+use crate::campaigns::compare::advice::entries;
+use crate::campaigns::ranking::{self, Doubt, Entry};
 
 /// The rows in the order of their rank.
 #[derive(Debug, Clone)]
@@ -32,9 +34,33 @@ impl Choice<'_> {
             plan.demands.stated.contains(&Missed::Consistency) || database(row).is_some();
         let is_too_slow = first.entry.missed.contains(&Missed::Latency);
         (self.unmet().is_none()
+            && first.entry.unknown.is_empty()
             && !is_too_slow
             && (is_accepted || row.is_strong(first.entry.safety.condition)))
         .then_some(first)
+    }
+
+    /// In the order of the ranking.
+    pub fn entries(&self) -> Vec<Entry> {
+        entries(&self.ranking)
+    }
+
+    /// The unknown that leaves the choice open, as a clause.
+    pub fn open_question(&self) -> Option<String> {
+        let name = |place: usize| self.compared.title(self.ranking[place].row);
+        Some(match ranking::doubt(&self.entries()).filter(|doubt| doubt.leaves_open())? {
+            Doubt::Requirement(place, missed) => {
+                let (_, why) = self.ranking[place].reasons.iter().find(|(it, _)| *it == missed)?;
+                format!("{} may meet the requirements, but {why}", name(place))
+            }
+            Doubt::Speed { first, faster, .. } => {
+                format!(
+                    "{} seems much faster than {}, but the rounds differ too much",
+                    name(faster),
+                    name(first)
+                )
+            }
+        })
     }
 
     pub fn row(&self) -> Option<usize> {
@@ -62,8 +88,9 @@ impl Choice<'_> {
                     && !stated.is_empty()
                     && rows[placed.row].is_stopped()
         };
-        let misses =
-            |placed: &Placed| placed.entry.missed.iter().any(|missed| is_stated(placed, missed));
+        let misses = |placed: &Placed| {
+            placed.entry.at_best().missed.iter().any(|missed| is_stated(placed, missed))
+        };
         let first = self.ranking.first().filter(|_| self.ranking.iter().all(misses))?;
         let why: Vec<&str> = first
             .reasons

@@ -157,7 +157,10 @@ impl Compared<'_> {
                 grids.push(grid);
             }
         }
-        if grids.iter().any(|grid| grid.reads.len() > 1 && grid.writes.len() > 1) {
+        // A few chosen pairs would leave most cells empty.
+        let is_filled = |grid: &Grid| 2 * grid.cells.len() > grid.reads.len() * grid.writes.len();
+        if grids.iter().any(|grid| grid.reads.len() > 1 && grid.writes.len() > 1 && is_filled(grid))
+        {
             grids
         } else {
             Vec::new()

@@ -33,6 +33,9 @@ impl Compared<'_> {
             // Alone, --max-latency only looks for the highest rate, and scripts rely on its exit code.
             return Headline::violated("No configuration meets the limit on latency", true);
         }
+        if let Some(open) = choice.open_question().filter(|_| self.regressions.is_none()) {
+            return Headline::inconclusive(open);
+        }
         let first = choice.ranking.first();
         if let Some(stopped) = first.filter(|first| self.plan.rows[first.row].is_stopped()) {
             return Headline::inconclusive(format!(

@@ -95,7 +95,8 @@ impl Compared<'_> {
     pub fn groups(&self) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         for (place, row) in self.plan.rows.iter().enumerate() {
-            let name = group_name(row);
+            let name =
+                if database(row).is_none() { shown_group_name(row) } else { group_name(row) };
             match groups.iter_mut().find(|group| group.name == name) {
                 Some(group) => group.rows.push(place),
                 None => {

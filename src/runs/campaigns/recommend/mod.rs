@@ -3,15 +3,13 @@
 //! Theory decides what each configuration guarantees, and the system's rule which failures it survives. Simulated runs measure latency and
 //! staleness, and test the guarantee under faults.
 
-use std::cmp::Reverse;
+mod standing;
 
-use quorate_checker::Anomaly;
 use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_harness::promise::{Condition, Hazards, Promise, Survived};
 use quorate_harness::protocol::{Configuration, Durability};
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedSet;
-use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::{Dataset, Deployment};
@@ -20,9 +18,11 @@ use quorate_knowledge::explain::{self, Answer, Options, Question};
 use quorate_knowledge::guarantee::Missed;
 use quorate_knowledge::topology::Domain;
 
-use super::compare::{Cell, ClientStats, Comparison, ComparisonPlan, FaultScenario};
-use super::ranking::{self, Entry, Safety};
-use crate::judge::{Headline, Judgement};
+#[doc(hidden)]
+pub use self::standing::{Contest, Standing};
+use super::compare::{Comparison, ComparisonPlan};
+use super::ranking::{self, Copies, Doubt, Entry, Safety};
+use crate::judge::Headline;
 
 /// What settings must achieve.
 #[derive(Debug, Clone, Copy)]
@@ -161,22 +161,34 @@ pub fn candidates_of(
 }
 
 impl Candidate {
+    /// The settings, or that there is nothing to set.
+    #[doc(hidden)]
+    pub fn name(&self) -> String {
+        match self.config.choice().ok().and_then(|choice| choice.plain_store()) {
+            Some(store) => store.quorums(),
+            None if self.settings.is_empty() => "the default settings".to_owned(),
+            None => self.settings.clone(),
+        }
+    }
+
     /// Why the simulator's times are not those of these settings, as a clause.
     #[doc(hidden)]
     pub fn untimed(&self) -> Option<&'static str> {
         self.config.choice().ok()?.untimed(false)
     }
 
-    fn safety(&self) -> Safety {
+    #[doc(hidden)]
+    pub fn safety(&self) -> Safety {
         let (condition, failures) =
             (self.promise.condition, self.survived.map_or(0, |it| it.reads.min(it.writes)));
+        let copies = Copies::of(0, 1);
         let unknown = Safety {
             condition,
+            needs_no_clocks: false,
             is_durable: false,
-            copies: 0,
+            copies,
             is_synced: false,
             failures,
-            is_fresh: true,
         };
         Safety { condition, failures, ..Safety::of_settings(&self.config).unwrap_or(unknown) }
     }
@@ -207,109 +219,7 @@ pub fn rank(
     requirements: &Requirements,
     zone: Option<&str>,
 ) -> Vec<Ranked> {
-    let rank = |(place, candidate): (usize, &Candidate)| {
-        let cells = || comparison.cells.iter().filter(|cell| cell.candidate == place);
-        let healthy = cells().find(|cell| cell.condition == FaultScenario::Healthy);
-        let stats = healthy.map(|cell| clients(plan, cell, zone));
-        let at = |share| {
-            let times = stats.map(|stats| (&stats.reads, &stats.writes));
-            times.map_or((None, None), |(reads, writes)| {
-                (reads.quantile(share), writes.quantile(share))
-            })
-        };
-        let (reads, writes) = at(requirements.quantile);
-        let mean = stats.and_then(|stats| {
-            // All else being equal, the other operations count, too.
-            let share = requirements.reads.clamp(0.001, 0.999);
-            Some(stats.reads.mean()? * share + stats.writes.mean()? * (1.0 - share))
-        });
-        let is_fresh = candidate.promise.condition.forbids(Anomaly::StaleRead);
-        let measured = || stats.and_then(|stats| Some(stats.stale()?.value));
-        let staleness = if is_fresh { Some(0.0) } else { measured() };
-        let is_slow = |time: Option<Nanos>| {
-            requirements.latency.is_some_and(|limit| time.is_none_or(|time| time > limit))
-        };
-        // As in `compare`, a limit is only met by the upper bound.
-        let most = |share: f64| match stats {
-            Some(stats) if !is_fresh && !before_0_2() => {
-                Estimate::share(stats.ages.count(), stats.reads.count()).high.max(share)
-            }
-            _ => share,
-        };
-        let is_stale = requirements
-            .staleness
-            .is_some_and(|limit| staleness.is_none_or(|share| most(share) > limit));
-        let mut missed = candidate.missed.clone();
-        // Then theory is wrong, or the model of the system.
-        if cells().any(|cell| cell.measured.judgement == Some(Judgement::Broken)) {
-            missed.push(Missed::Consistency);
-        }
-        // The figures of other settings cannot show that these meet a limit.
-        if candidate.untimed().is_some() {
-            missed.extend(requirements.latency.map(|_| Missed::Latency));
-            missed.extend(requirements.staleness.filter(|_| !is_fresh).map(|_| Missed::Staleness));
-        }
-        missed.extend((is_slow(reads) || is_slow(writes)).then_some(Missed::Latency));
-        missed.extend(is_stale.then_some(Missed::Staleness));
-        missed.stable_sort();
-        missed.dedup();
-        Ranked { candidate: place, reads, writes, mean, staleness, missed }
-    };
-    let mut ranked: Vec<Ranked> = candidates.iter().enumerate().map(rank).collect();
-    if before_0_2() {
-        sort_by_mean(&mut ranked, candidates);
-        return ranked;
-    }
-    let entry = |(one, candidate): (&Ranked, &Candidate)| {
-        let is_own = |cell: &&Cell| {
-            cell.candidate == one.candidate && cell.condition == FaultScenario::Healthy
-        };
-        let zone = plan.zones[one.candidate].iter().position(|it| Some(it.name.as_str()) == zone);
-        let cell = comparison
-            .cells
-            .iter()
-            .find(is_own)
-            .filter(|_| one.mean.is_some() && candidate.untimed().is_none());
-        Entry {
-            missed: one.missed.clone(),
-            is_ruled_out: false,
-            safety: Safety { is_fresh: one.staleness == Some(0.0), ..candidate.safety() },
-            changes: candidate.arguments.len(),
-            capacity: 0.0,
-            wait: cell.and_then(|cell| {
-                cell.measured.typical_wait(zone, requirements.reads, cell.timeout, true)
-            }),
-        }
-    };
-    let entries: Vec<Entry> = ranked.iter().zip(candidates).map(entry).collect();
-    ranking::order(&entries).into_iter().map(|place| ranked[place].clone()).collect()
-}
-
-/// The order of releases before 0.2.0, in which any gain in the mean latency counts.
-fn sort_by_mean(ranked: &mut [Ranked], candidates: &[Candidate]) {
-    let mean = |one: &Ranked| one.mean.unwrap_or(f64::INFINITY);
-    // Of those that miss something, the nearest come first.
-    let nearest = |one: &Ranked| {
-        let Candidate { promise, survived, .. } = &candidates[one.candidate];
-        let is_weak = one.missed.contains(&Missed::Consistency);
-        let least = survived.map(|survived| survived.reads.min(survived.writes));
-        (
-            Reverse(is_weak.then_some(promise.condition)),
-            Reverse(least.filter(|_| one.missed.contains(&Missed::Failures))),
-            is_weak && one.staleness != Some(0.0),
-        )
-    };
-    ranked.stable_sort_by(|one, other| {
-        let missed = one.missed.len().cmp(&other.missed.len());
-        missed.then(nearest(one).cmp(&nearest(other))).then(mean(one).total_cmp(&mean(other)))
-    });
-}
-
-/// The measurements of the clients in a zone, or of all.
-fn clients<'c>(plan: &ComparisonPlan, cell: &'c Cell, zone: Option<&str>) -> &'c ClientStats {
-    let zones = &plan.zones[cell.candidate];
-    let place = zones.iter().position(|one| Some(one.name.as_str()) == zone);
-    place.and_then(|place| cell.measured.zones.get(place)).unwrap_or(&cell.measured.all)
+    Contest { candidates, plan, requirements, zone }.rank(comparison)
 }
 
 /// A recommendation and its evidence.
@@ -331,7 +241,39 @@ pub struct Recommendation<'r> {
     pub comparison: &'r Comparison,
 }
 
-impl Recommendation<'_> {
+impl<'r> Recommendation<'r> {
+    /// For the clients in a zone, or for all.
+    #[doc(hidden)]
+    pub fn contest(&self, zone: Option<&'r str>) -> Contest<'r> {
+        Contest {
+            candidates: self.candidates,
+            plan: self.plan,
+            requirements: self.requirements,
+            zone,
+        }
+    }
+
+    /// The headline, unless an unknown among these standings leaves the answer open.
+    #[doc(hidden)]
+    pub fn headline_with(&self, standings: &[Standing]) -> Headline {
+        let entries: Vec<Entry> = standings.iter().map(|it| it.entry.clone()).collect();
+        let doubt = ranking::doubt(&entries).filter(|doubt| doubt.leaves_open());
+        let name = |place: usize| self.candidates[place].name();
+        match doubt.filter(|_| !self.comparison.is_interrupted && !before_0_2()) {
+            Some(Doubt::Requirement(place, missed)) => Headline::inconclusive(format!(
+                "{} may meet the requirements: {}",
+                name(place),
+                standings[place].uncertainty(missed)
+            )),
+            Some(Doubt::Speed { first, faster, .. }) => Headline::inconclusive(format!(
+                "{} seems much faster than {}, but their latencies vary too much",
+                name(faster),
+                name(first)
+            )),
+            None => self.headline(),
+        }
+    }
+
     /// The best candidate, if it meets all requirements.
     pub fn best(&self) -> Option<(&Candidate, &Ranked)> {
         let is_best = |first: &&Ranked| first.missed.is_empty() && first.mean.is_some();
@@ -346,16 +288,11 @@ impl Recommendation<'_> {
             return Headline::inconclusive("stopped before the simulation was complete");
         }
         match self.best() {
-            Some((best, _)) => Headline::holds(format!("Recommended: {}", named(best))),
+            Some((best, _)) => Headline::holds(format!("Recommended: {}", best.name())),
             None => {
                 let text = format!("No settings of {} meet all requirements", self.system);
                 Headline::violated(text, false)
             }
         }
     }
-}
-
-/// The settings, or that there is nothing to set.
-pub fn named(candidate: &Candidate) -> &str {
-    if candidate.settings.is_empty() { "the default settings" } else { &candidate.settings }
 }
