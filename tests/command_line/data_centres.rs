@@ -10,7 +10,7 @@ fn guarantees_within_and_across_data_centres_are_explained() {
     let explain = |rest: &str| shell.quorate(&format!("explain {rest} --details")).ends(0).out;
     let text = explain(&format!("{EVEN} --read LOCAL_QUORUM --write LOCAL_QUORUM"));
     for said in [
-        "a LOCAL_QUORUM read in dc1 need not",
+        "Only eventual consistency, because a LOCAL_QUORUM read in dc1",
         "each of dc1, dc2: linearizability, for writes made there",
         "write at EACH_QUORUM: LOCAL_QUORUM reads in any data centre find",
         "reads in dc1 do NOT always intersect writes in dc2: {n1, n2}",

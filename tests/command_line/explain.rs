@@ -31,12 +31,13 @@ fn quorums_that_do_not_intersect() {
             consistency                   no guarantee     eventually consistent
             reads survive                 3 failed nodes   3 failed nodes
             writes survive                3 failed nodes   3 failed nodes
-            acknowledged writes survive   not guaranteed   1 lost disk
+            acknowledged writes survive   not guaranteed   1 lost disk, if clocks agree
 
             In an atomic store, a read writes its value back to W replicas, and a write
             first asks R replicas for the latest version. A last-write-wins store does
-            neither. Commands assume an atomic store, unless you add --style
-            last-write-wins.
+            neither. With these quorums, a write to an atomic store can miss the latest
+            version, and lose to an older write. Commands assume an atomic store, unless you
+            add --style last-write-wins.
 
             guaranteed   Nothing, because R + W = 2 + 2 = 4 <= N = 5.
                          A read can happen to ask only replicas that do not have the last
@@ -379,8 +380,8 @@ fn a_database_is_explained_in_its_own_terms() {
 
             warning      A failover can lose acknowledged writes.
                          Losing one disk can lose acknowledged writes.
-            guaranteed   Eventual consistency, because a write is acknowledged when only the
-                         leader has it.
+            guaranteed   Only eventual consistency, because a write is acknowledged when
+                         only the leader has it.
                          So the next leader can lack the last acknowledged writes. Until the
                          old leader learns of the election, it also acknowledges more
                          writes, which are then rolled back.

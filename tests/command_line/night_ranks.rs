@@ -161,10 +161,13 @@ fn after_an_upgrade_only_the_last_night_of_the_earlier_release_counts_for_assump
     }
 
     // The earlier release has passed this change.
+    let first = stores(&shell);
     night(&shell, QUORUM, "");
+    // Nights of the same second need not sort by time.
+    let second = stores(&shell).into_iter().find(|store| !first.contains(store)).unwrap();
     as_of_last_release(&shell);
     assert_eq!(worse(&night(&shell, QUORUM, "")), [].into());
-    fs::remove_dir_all(&stores(&shell)[1]).unwrap();
+    fs::remove_dir_all(second).unwrap();
     assert_eq!(worse(&night(&shell, QUORUM, "")), [].into(), "without that night");
 }
 

@@ -312,6 +312,7 @@ fn total_queues_must_not_lose_or_invent_elements() {
         method       1 key checked by counting, since only lost and unwritten values
                      matter
         tested       5 operations succeeded, 0 failed, and 1 ended without an outcome.
+                     An operation without an outcome may have taken effect, or not.
     "#]]
     .assert_eq(&check(&[&put, &taken, &doubtful, &empty], 0));
     let phantom = ["1 invoke dequeue null", "1 ok dequeue 7"];

@@ -217,7 +217,7 @@ fn a_screen_says_its_reason_and_its_anomalies_once() {
 #[test]
 fn reads_from_a_secondary_are_blamed_on_its_lag() {
     let call = "explain mongodb --w majority --set readPreference=secondary";
-    assert!(on_screen(&Shell::new(), call).contains("a replica that lags"));
+    assert!(Shell::new().short(call).flat().contains("a replica that lags"));
 }
 
 #[test]

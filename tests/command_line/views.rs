@@ -149,7 +149,11 @@ fn the_next_command_of_a_night_accepts_all_that_has_failed_it() {
     let known = fs::read_to_string(shell.path("known.toml")).unwrap();
     assert!(known.starts_with("# Ours.\n") && known.contains("weaker-guarantee"), "{known}");
     assert!(
-        shell.quorate("accept nights --reason again").ends(0).out.starts_with("Nothing was added")
+        shell
+            .quorate("accept nights --known known.toml --reason again")
+            .ends(0)
+            .out
+            .starts_with("Nothing was added")
     );
     night(1, 10).ends(0);
     shell.quorate("accept nights").ends(254);

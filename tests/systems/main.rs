@@ -22,6 +22,7 @@ mod rules;
 #[path = "../common/runbooks.rs"]
 mod runbooks;
 mod servers;
+#[expect(dead_code, reason = "another suite uses the rest")]
 #[path = "../command_line/shell.rs"]
 mod shell;
 #[path = "../common/skip.rs"]

@@ -32,7 +32,7 @@ const SUBJECTS: [(&str, &str); 21] = [
     ("Files to write", "ci source force examples"),
     (
         "Cluster",
-        "n r w protocol program upgrade_to maelstrom maelstrom_workload client f reads writes nodes quorums zone",
+        "n r w pairs protocol program upgrade_to maelstrom maelstrom_workload client f reads writes nodes quorums zone",
     ),
     (
         "Cluster that already runs",

@@ -70,7 +70,7 @@ fn plain_quorums_have_levels_racks_advice_and_a_workload() {
         shell.quorate(&format!("explain -n 5 --change w=4 --failures {failures}")).ends(code);
     }
     let advice = shell.quorate("recommend -n 3 -w 2 --rounds 1").ends(0).out;
-    assert!(advice.starts_with("✓ Recommended: R=2 W=2"), "{advice}");
+    assert!(advice.starts_with("✓ Recommended: R = 2, W = 2"), "{advice}");
     shell.quorate("init -n 4 -r 2 -w 3").ends(0);
     assert_eq!(ask(&shell, "explain quorate.toml").1["name"], "quorums N=4 R=2 W=3");
 }

@@ -47,7 +47,8 @@ impl RunReport<'_> {
             let refusals = writes.refusals(names);
             if !writes.is_complete {
                 text += &format!(", although clients tried for {}", show_duration(writes.waited));
-            } else if !refusals.is_empty() {
+            }
+            if !refusals.is_empty() {
                 text += &format!("; final writes failed through {refusals}");
             }
             let is_fine = writes.is_complete && refusals.is_empty();

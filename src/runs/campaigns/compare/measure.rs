@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
 use quorate_checker::{Anomaly, Assessment, Tolerance};
+use quorate_harness::compat::release::Release;
 use quorate_harness::support::statistics::{Estimate, NORMAL_95, TimeHistogram, weighted_mean};
 use quorate_harness::support::time::Nanos;
 
@@ -193,6 +194,9 @@ impl ClientStats {
     /// values are not distinct.
     pub fn stale(&self) -> Option<Estimate> {
         let mean = Estimate::mean(&self.stale)?;
+        if Release::asked() <= Release::Third {
+            return Some(mean);
+        }
         // Runs that agree, such as those without a stale read, do not make the share certain.
         let counted = Estimate::share(self.ages.count(), self.judged);
         Some(Estimate { high: mean.high.max(counted.high), ..mean })

@@ -20,6 +20,8 @@ pub use safety::{Copies, Safety};
 const NEGLIGIBLE: f64 = 0.05;
 /// Without proof of a smaller difference than this, two settings are a tie. A larger one leaves the answer open.
 const LARGE: f64 = 0.25;
+/// Another seed may move a wait by this share beyond its interval, whose ends are estimates, too.
+const NOISE_LEAST: f64 = 0.01;
 /// A sweep finds the highest rate to within this factor.
 const RATE_STEP: f64 = 1.25;
 
@@ -235,7 +237,7 @@ pub fn ties(entries: &[Entry]) -> Vec<usize> {
     near.stable_sort();
     let mut ties = Vec::new();
     for wait in near.iter().filter_map(|place| entries[*place].wait) {
-        let noise = wait.half_width() + own.half_width() + own.value * NEGLIGIBLE / 2.0;
+        let noise = libm::hypot(wait.half_width(), own.half_width()) + own.value * NOISE_LEAST;
         for shift in [-noise, noise] {
             let [value, low, high] = [wait.value, wait.low, wait.high].map(|it| it + shift);
             // Settings that a simulation cannot tell apart have the same noise.

@@ -71,7 +71,18 @@ proptest! {
         }
         let usual = (0..entries.len()).min_by_key(|place| entries[*place].changes);
         prop_assert_eq!(order(&entries).first().copied(), usual);
-        prop_assert_eq!(ties(&entries).len(), entries.len() - 1);
+    }
+
+    #[test]
+    fn a_safer_entry_is_a_tie_only_near_the_negligible_difference(model in entry()) {
+        for (value, has_tie) in [(1.0, false), (1.045, true), (1.055, true), (1.2, false)] {
+            let entries = [(1.0, 1), (value, 2)].map(|(value, failures)| Entry {
+                wait: Some(Estimate { value, low: value - 0.01, high: value + 0.01 }),
+                safety: Safety { failures, ..model.safety },
+                ..model.clone()
+            });
+            prop_assert_eq!(!ties(&entries).is_empty(), has_tie);
+        }
     }
 }
 
