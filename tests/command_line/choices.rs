@@ -23,8 +23,15 @@ const NOISE: f64 = 0.03;
 
 /// `None` if the database cannot have such a cluster.
 fn json(shell: &Shell, command: &str) -> Option<Value> {
-    let called = shell.quorate(&format!("{command} --json"));
-    (called.code != Some(254)).then(|| serde_json::from_str(&called.out).expect("it is JSON"))
+    json_with(shell, command, &[])
+}
+
+/// The same with further arguments, which may contain spaces.
+fn json_with(shell: &Shell, command: &str, more: &[&str]) -> Option<Value> {
+    let output =
+        shell.command(&format!("{command} --json")).args(more).output().expect("it starts");
+    let is_valid = output.status.code() != Some(254);
+    is_valid.then(|| serde_json::from_slice(&output.stdout).expect("it is JSON"))
 }
 
 fn rows<'j>(answer: &'j Value, field: &str) -> &'j [Value] {
@@ -96,11 +103,15 @@ fn no_answer_is_beaten_and_both_commands_agree_whatever_the_seed() {
         // `compare` gets every level, and the other settings of the recommended row.
         let words: Vec<&str> = rows(best, "arguments").iter().filter_map(Value::as_str).collect();
         let fixed = words.chunks(2).filter(|pair| !["--read", "--write"].contains(&pair[0]));
-        let fixed = fixed.flatten().copied().collect::<Vec<_>>().join(" ");
+        let fixed = fixed.flatten().copied().collect::<Vec<_>>();
         let compared = ["--read every --write every", "--write every", "--read every", ""]
             .iter()
             .find_map(|levels| {
-                json(&shell, &format!("compare {system} {fixed} {levels} {load} --nemesis healthy"))
+                json_with(
+                    &shell,
+                    &format!("compare {system} {levels} {load} --nemesis healthy"),
+                    &fixed,
+                )
             })
             .unwrap_or_else(|| panic!("`compare` refuses the answer to {question}"));
         let ranking = rows(&compared, "ranking");

@@ -224,5 +224,5 @@ fn a_pass_needs_service_between_the_faults() {
     let never_back = crashes("200ms", "1h");
     assert!(never_back.contains("first fault"), "{never_back}");
     let hardly_back = crashes("3ms", "50ms");
-    assert!(hardly_back.contains("succeeded after only"), "{hardly_back}");
+    assert!(hardly_back.contains("faults were followed by a successful"), "{hardly_back}");
 }

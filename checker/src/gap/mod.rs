@@ -331,7 +331,7 @@ impl fmt::Display for Gap {
             }
             Self::NoProgress { served, faults } => write!(
                 f,
-                "writes and reads succeeded after only {served} of {faults} faults; a longer run, or longer \
+                "only {served} of {faults} faults were followed by a successful write and read; a longer run, or longer \
                  intervals between faults, may help"
             ),
             Self::FaultMissed(kind) => write!(f, "no operation overlapped a fault of kind {kind}"),

@@ -99,7 +99,10 @@ impl Ended<'_> {
         let line = line
             .for_command("torture")
             .filter(|_| is_random && self.info.world == WorldKind::Sim)?;
-        Next::checked("One run has few faults. This makes a hundred runs", &line.with("runs", 100))
+        Next::checked(
+            "One run has one schedule of faults. This tries a hundred",
+            &line.with("runs", 100),
+        )
     }
 
     fn next(&self, checked: &Checked, line: Retyped) -> Option<Next> {

@@ -188,7 +188,7 @@ fn counted(config: &Configuration, hazards: Hazards, backups: u16) -> Promise {
     if config.own.primary.election == Election::Any {
         let more = if meets { String::new() } else { format!("; and {enough}") };
         return Promise::because(format!(
-            "an acknowledged write is on {copies} of N = {n} nodes, and any node may lead"
+            "an acknowledged write may be on only {copies} of {n} nodes, and any node may become the leader"
         ))
         .explained(
             "When the leader fails, a node that lacks the last writes may take over. The other \

@@ -123,7 +123,8 @@ impl RecommendationReport<'_> {
             let is_twin = |other: &usize| {
                 own.safety == entries[*other].safety && own.loss(&entries[*other]) == Loss::Tied
             };
-            let is_out = has_best && !own.missed.is_empty();
+            // Beside a single answer, the nearest other settings show what the requirements cost.
+            let is_out = has_best && !own.missed.is_empty() && shown.len() > 1;
             if shown.len() < SHOWN && !is_out && !shown.iter().any(is_twin) {
                 shown.push(place);
             }
@@ -191,7 +192,7 @@ impl RecommendationReport<'_> {
             } else {
                 format!("The other {count} settings are")
             };
-            text += &format!(" {others} no better, or short of a requirement.");
+            text += &format!(" {others} no better, or missing a requirement.");
         }
         facts.paragraph(Rank::Decides, &text);
         if let Some((best, _)) = self.best() {

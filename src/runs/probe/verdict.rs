@@ -36,7 +36,7 @@ impl Probed {
         match (assessment.conclusion(), self.reads.measured(), self.writes.measured()) {
             (Conclusion::Pass(pass), Some(r), Some(w)) => {
                 let mut text = format!(
-                    "Reads need {} and writes {w}, as the settings say",
+                    "Reads need {} and writes {w}, which fits the settings",
                     counted(r as u64, "replica")
                 );
                 if let Some((experiment, _)) = self.violated(false).next() {

@@ -71,7 +71,8 @@ const STALE_DATA: DatabaseSetting = DatabaseSetting::word(
     |_| Value::Word("yes"),
 );
 
-const NO_FILE: &str = "Redis is taken to have an append-only file; it ships with appendonly=no.";
+const NO_FILE: &str =
+    "This assumes an append-only file, but the default of Redis is appendonly=no.";
 
 pub(super) static REDIS: System = System {
     name: "redis",

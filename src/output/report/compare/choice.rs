@@ -197,6 +197,10 @@ impl ChoiceReport<'_> {
                 Scenario::Healthy => {
                     format!("Even without faults, {share} of all operations failed.")
                 }
+                Scenario::Partitioned if plan.is_simulated() => format!(
+                    "With {}, {share} of all operations failed in runs in which {condition}. That node keeps its clients.",
+                    self.compared.name(row)
+                ),
                 _ => format!(
                     "With {}, {share} of all operations failed in runs in which {condition}.",
                     self.compared.name(row)

@@ -187,10 +187,6 @@ impl NightReport<'_> {
         let is_told = ["stale-read", "lost-write", "new-old-inversion"]
             .iter()
             .any(|name| finding.id.contains(name));
-        match account.filter(|_| is_told) {
-            Some(account) => facts.proof(Rank::Decides, &account),
-            None => facts.append(regressions::saved_proof(&saved.finding.counterexample)),
-        }
         // Shrinking removes nodes, so the example need not have the quorums of the campaign.
         if let Some(Configuration { n, r, w, protocol, .. }) = script.map(|script| script.config) {
             let quorums = if protocol.has(Setting::R) {
@@ -198,8 +194,12 @@ impl NightReport<'_> {
             } else {
                 String::new()
             };
-            let text = format!("This example is a shrunk run with N = {n}{quorums}.");
-            facts.entry(Rank::Decides, "shrunk", &text);
+            let text = format!("An example, shrunk to N = {n}{quorums}:");
+            facts.paragraph(Rank::Decides, &text);
+        }
+        match account.filter(|_| is_told) {
+            Some(account) => facts.proof(Rank::Decides, &account),
+            None => facts.append(regressions::saved_proof(&saved.finding.counterexample)),
         }
         facts.entries(Rank::Decides.only_if(is_told), "cause", &cause);
         facts

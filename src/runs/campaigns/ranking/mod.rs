@@ -55,7 +55,8 @@ pub struct Changes {
 
 impl Changes {
     pub(crate) fn of(choice: &DatabaseSettings<'_>) -> Self {
-        let is_unusual = !(choice.system.behaviour.is_advised)(choice);
+        let behaviour = &choice.system.behaviour;
+        let is_unusual = !(behaviour.is_advised)(choice) || (behaviour.is_dominated)(choice, &[]);
         Self { is_unusual, count: choice.arguments().len() }
     }
 }

@@ -13,7 +13,9 @@ use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::{Dataset, Deployment};
-use quorate_knowledge::databases::settings::{DatabaseConfig, DatabaseSettings};
+use quorate_knowledge::databases::settings::{
+    DatabaseConfig, DatabaseSetting, DatabaseSettings, Value,
+};
 use quorate_knowledge::explain::{self, Answer, Options, Question};
 use quorate_knowledge::guarantee::Missed;
 use quorate_knowledge::topology::Domain;
@@ -138,7 +140,8 @@ pub fn candidates_of(
     for choice in variations {
         let (Ok(model), Ok(config)) = (choice.model(), choice.config()) else { continue };
         // Of several settings that are otherwise equal, the one with the fewest changes remains.
-        let behaviour = (config.clone(), model.differences, choice.survived());
+        let behaviour =
+            (config.clone(), model.differences, choice.survived(), choice.untimed(false));
         if tried.contains(&behaviour) {
             continue;
         }
@@ -146,11 +149,19 @@ pub fn candidates_of(
         let Ok(answer) = deployment.answer(dataset, &choice, question) else { continue };
         let unmet = requirements.unmet(&answer).into_iter();
         let missed: SortedSet<Missed> = unmet.map(|unmet| unmet.requirement.into()).collect();
-        // When replicas sync is a detail, unless the guarantee depends on it.
+        // When replicas sync is a detail, unless the guarantee depends on it, or a level of reads or writes decides it.
+        let is_level = |setting: &DatabaseSetting| matches!(setting.option, "read" | "write");
+        let own = choice.system.settings.iter().zip(&choice.values);
+        let levels: Vec<Value> =
+            own.filter(|(it, _)| is_level(it)).map(|(_, value)| *value).collect();
+        let (sync, safety) = (config.durability, Safety { is_synced: true, ..Safety::of(&answer) });
         let config = Configuration { durability: Durability::SyncBeforeAck, ..config };
-        let result = (config, answer.guarantee.promise.condition, missed.clone());
-        if !distinct.contains(&result) {
-            distinct.push(result);
+        let result = (config, safety, choice.untimed(false), missed.clone());
+        let is_same = |(other, its_levels, its_sync): &(_, Vec<Value>, Durability)| {
+            *other == result && (*its_levels == levels || *its_sync == sync)
+        };
+        if !distinct.iter().any(is_same) {
+            distinct.push((result, levels, sync));
             candidates.extend(Candidate::of(&answer, missed.into_iter().collect()));
         }
     }

@@ -144,15 +144,17 @@ impl Reach {
     /// The bad news of runs that have passed, as clauses that follow their headline.
     pub(crate) fn reservations(all: &[Self]) -> String {
         let sum = |count: fn(&Self) -> u64| all.iter().map(count).sum::<u64>();
-        let mut text = String::new();
+        // Inconclusive runs can show anomalies, too.
+        let (mut text, total) = (String::new(), sum(|runs| runs.conclusive + runs.inconclusive));
         match (sum(|runs| runs.with_losses), sum(|runs| runs.with_anomalies)) {
             (0, 0) => {}
             (0, runs) => {
-                text += &format!("; {runs} of them had anomalies that the settings allow");
+                text += &format!("; {runs} of all {total} had anomalies that the settings allow");
             }
             (runs, _) => {
-                text +=
-                    &format!("; {runs} of them lost acknowledged writes, which the settings allow");
+                text += &format!(
+                    "; {runs} of all {total} lost acknowledged writes, which the settings allow"
+                );
             }
         }
         if let runs @ 1.. = sum(|runs| runs.inconclusive) {
