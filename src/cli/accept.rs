@@ -81,7 +81,9 @@ pub(super) fn accept(args: &AcceptArgs) -> Result<Exit> {
                 counted(count, "item")
             ),
         };
-        added.iter().for_each(|id| entry(&mut out, "accepted", id));
+        for id in &added {
+            entry(&mut out, "accepted", id);
+        }
         for id in &limited {
             let text = format!(
                 "{id} has an entry whose limit was exceeded. Change its `expires` or `max_rate` there."

@@ -645,7 +645,7 @@ pub(super) fn keys_facts(results: &[KeyResult], anomalies: &[NamedAnomaly]) -> F
         let keys = counted(count as u64, "key");
         match engine {
             Engine::None => {
-                facts.entry(Rank::Weakens, "method", &format!("{keys} not checked, since {why}"))
+                facts.entry(Rank::Weakens, "method", &format!("{keys} not checked, since {why}"));
             }
             engine => facts.entry(
                 Rank::Background,

@@ -71,7 +71,7 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
 pub(super) fn try_to_write(dir: &Path, title: &str) -> Option<VerdictFile> {
     let written = extra::catch("drawing", || {
         let titled = Subject { title: title.to_owned(), ..subject(dir)? };
-        save_page(dir, &titled).map(|_| titled.result)
+        save_page(dir, &titled).map(|()| titled.result)
     });
     written
         .inspect_err(

@@ -358,9 +358,9 @@ impl Reported {
                 filed.push(run);
                 facts.code(Rank::Decides, "to file", &dir.join(live::ISSUE).to_string_lossy());
             }
-            repeats_of(&id)
-                .iter()
-                .for_each(|repeats| facts.entry(Rank::Decides, "repeated", &repeats.to_string()));
+            if let Some(repeats) = repeats_of(&id) {
+                facts.entry(Rank::Decides, "repeated", &repeats.to_string());
+            }
         }
         facts
     }
@@ -406,7 +406,9 @@ impl Reported {
             "stored",
             &dir.join("rows.jsonl").to_string_lossy(),
         );
-        page.iter().for_each(|page| facts.code(Rank::Decides, "page", &page.to_string_lossy()));
+        if let Some(page) = &page {
+            facts.code(Rank::Decides, "page", &page.to_string_lossy());
+        }
         facts.warn(&log::warnings());
         answer
     }

@@ -39,7 +39,7 @@ fn rows<'j>(answer: &'j Value, field: &str) -> &'j [Value] {
 }
 
 fn is_recommended(answer: &Value) -> bool {
-    answer["headline"]["text"].as_str().unwrap().starts_with("Recommended")
+    answer["headline"]["text"].as_str().is_some_and(|text| text.starts_with("Recommended"))
 }
 
 fn has_tie(rows: &[Value]) -> bool {

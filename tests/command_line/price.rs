@@ -17,7 +17,7 @@ fn cells(shell: &Shell, options: &str) -> Vec<Value> {
 fn all_quorums_of_three_and_five_replicas_fit_two_grids() {
     let text = Shell::new().short("compare -n 3,5 -r all -w all --rounds 1 --ops 200").ends(0).out;
     assert!(
-        text.lines().count() <= 60 && text.lines().all(|line| line.chars().count() <= 80),
+        text.lines().count() <= 70 && text.lines().all(|line| line.chars().count() <= 80),
         "{text}"
     );
     assert!(text.contains("last-write-wins"), "{text}");

@@ -23,12 +23,15 @@ struct Delivered {
 
 fn messages(shell: &Shell, seed: u64) -> Vec<Delivered> {
     let path = shell.path(&shell.only_run()).join("workload.toml");
-    let workload = File::parse(&path, &std::fs::read_to_string(&path).unwrap())
-        .unwrap()
-        .to_simulated_spec()
-        .unwrap();
-    let (_, recording) =
-        simulate_recording(&workload, quorate::rng::Seed(seed), &mut |_| true).unwrap();
+    let workload = File::parse(
+        &path,
+        &std::fs::read_to_string(&path).expect("the run and its story have this form"),
+    )
+    .expect("the run and its story have this form")
+    .to_simulated_spec()
+    .expect("the run and its story have this form");
+    let (_, recording) = simulate_recording(&workload, quorate::rng::Seed(seed), &mut |_| true)
+        .expect("the run and its story have this form");
     let delivered = recording.moments.iter().filter_map(|moment| {
         let Step::Deliver(envelope) = &moment.step else { return None };
         let of_protocol = json!(envelope.message);
@@ -46,7 +49,11 @@ fn between<'t>(text: &'t str, before: &str, after: &str) -> Option<&'t str> {
 
 fn nodes(text: &str, before: &str) -> BTreeSet<String> {
     let rest = text.split_once(before).unwrap_or_else(|| panic!("no `{before}` in {text}")).1;
-    between(rest, "{", "}").unwrap().split(", ").map(str::to_owned).collect()
+    between(rest, "{", "}")
+        .expect("the run and its story have this form")
+        .split(", ")
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The first message that stores a value of a key.
@@ -54,22 +61,28 @@ fn store<'m>(all: &'m [Delivered], key: u64, value: &str) -> Option<&'m Delivere
     all.iter().find(|one| {
         one.kind == "Store"
             && one.body["key"] == key
-            && one.body["state"]["value"].to_string() == value
+            && one.body["state"]["value"].to_string().as_str() == value
     })
 }
 
 fn version(message: &Delivered) -> (u64, u64) {
     let version = &message.body["state"]["version"];
-    (version["counter"].as_u64().unwrap(), version["writer"].as_u64().unwrap())
+    (
+        version["counter"].as_u64().expect("the run and its story have this form"),
+        version["writer"].as_u64().expect("the run and its story have this form"),
+    )
 }
 
 /// Checks each claim of a story, and returns its kind.
 fn check(story: &str, cause: &str, key: u64, all: &[Delivered]) -> &'static str {
-    let new = between(story, "The write of ", " was").unwrap();
+    let new =
+        between(story, "The write of ", " was").expect("the run and its story have this form");
     let (acknowledged, heard) = (nodes(story, "acknowledged by"), nodes(story, "The read began"));
     let is_disjoint = acknowledged.is_disjoint(&heard);
     assert_eq!(
-        between(story, "The read began", "{").unwrap().contains("only"),
+        between(story, "The read began", "{")
+            .expect("the run and its story have this form")
+            .contains("only"),
         is_disjoint,
         "{story}"
     );
@@ -100,7 +113,7 @@ fn check(story: &str, cause: &str, key: u64, all: &[Delivered]) -> &'static str 
         assert!(has_answered("Value", &node), "{story}");
         let found = answers("Value").find(|one| one.from == node);
         assert!(
-            found.is_none_or(|one| one.body["state"]["value"].to_string() != old
+            found.is_none_or(|one| one.body["state"]["value"].to_string().as_str() != old
                 && version(one) < version(write)),
             "{story}"
         );

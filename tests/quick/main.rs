@@ -15,6 +15,7 @@ mod probe;
 mod protocol;
 mod quorum;
 mod random_quorum;
+#[expect(dead_code, reason = "another suite uses the rest")]
 #[path = "../command_line/shell.rs"]
 mod shell;
 mod simulator;

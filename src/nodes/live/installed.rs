@@ -387,7 +387,7 @@ impl Installed {
                     return Err(node_error::not_ready(node, self.max_wait, &why, first));
                 }
                 Err(why) => {
-                    waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why)
+                    waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why);
                 }
             }
             sleep(ASK_EVERY);

@@ -49,9 +49,9 @@ pub fn quorum_facts(explanation: &Explanation<'_>) -> Facts {
         facts.entry(Rank::Decides, "writes", &system.writes.show(&system.names).to_string());
     }
     facts.append(figures(explanation, true));
-    warnings(explanation)
-        .iter()
-        .for_each(|warning| facts.entry(Rank::Weakens, WARNING, &warning.text));
+    for warning in warnings(explanation) {
+        facts.entry(Rank::Weakens, WARNING, &warning.text);
+    }
     facts
 }
 

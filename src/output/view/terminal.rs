@@ -123,7 +123,7 @@ fn write(out: &mut String, label: &str, content: &Content, has_dash: bool) {
 
 /// The timeline comes first, since the sentences speak of its operations.
 pub(super) fn proof(title: &str, timeline: &str, sentences: &[String]) -> String {
-    let drawn: String = timeline.lines().map(|line| format!("  {line}\n")).collect();
+    let drawn: String = timeline.lines().flat_map(|line| ["  ", line, "\n"]).collect();
     // The sentences of a story form one paragraph. Those of an argument, which has a title, are steps.
     let told: String = if title.is_empty() {
         wrap(&sentences.join(" "), 2, 2)

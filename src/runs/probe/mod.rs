@@ -3,6 +3,7 @@
 mod verdict;
 
 use anyhow::{Context as _, Result};
+use quorate_harness::protocol::Configuration;
 use quorate_harness::simulator::{Detail, Simulation};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::world::WorldKind;
@@ -61,14 +62,14 @@ impl Plan {
         let is_larger =
             |size: &QuorumSize| size.declared.is_some() && size.measured() > size.declared;
         if is_larger(&probed.reads)
-            && config.as_ref().is_some_and(|config| config.reads_always_write())
+            && config.as_ref().is_some_and(Configuration::reads_always_write)
         {
             probed
                 .notes
                 .push("A read needs W replicas too, because it writes its value back.".to_owned());
         }
         if is_larger(&probed.writes)
-            && config.as_ref().is_some_and(|config| config.writes_read_first())
+            && config.as_ref().is_some_and(Configuration::writes_read_first)
         {
             probed.notes.push(
                 "A write needs R replicas too, because it first asks for the latest version."

@@ -2,7 +2,9 @@
 
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::{counted, sentence};
-use quorate_knowledge::databases::settings::{Assumption, STYLE, Style, System, is_assumption};
+use quorate_knowledge::databases::settings::{
+    Assumption, DatabaseSettings, STYLE, Style, System, is_assumption,
+};
 use quorate_knowledge::explain::{Group, Guarantee, Requirement, Severity, Within};
 use quorate_knowledge::topology::some_of;
 use quorate_runs::answer::{ASSUMES, Facts, Rank, WARNING};
@@ -78,7 +80,7 @@ impl Explained<'_> {
             format!("{}: ", self.names(&group.datasets))
         };
         let choice = config.choice().ok();
-        match choice.as_ref().and_then(|choice| choice.plain_store()) {
+        match choice.as_ref().and_then(DatabaseSettings::plain_store) {
             Some(store) if self.has_two_columns() => {
                 format!("N = {}, {}{on}", store.n, store.quorums())
             }

@@ -107,7 +107,7 @@ impl Explained<'_> {
         {
             return None;
         }
-        Some((required, self.too_small().unwrap_or_else(|| promise.because.to_string())))
+        Some((required, self.too_small().unwrap_or_else(|| promise.because.clone())))
     }
 
     fn plain_store(&self) -> Option<PlainStore> {
@@ -345,9 +345,9 @@ impl Explained<'_> {
         if !others.is_empty() {
             facts.heading(Rank::Weakens, "Other datasets; --only NAME or --details shows more");
         }
-        others
-            .iter()
-            .for_each(|group| facts.entry(Rank::Weakens, "dataset", &group::in_short(group)));
+        for group in others {
+            facts.entry(Rank::Weakens, "dataset", &group::in_short(group));
+        }
         for group in others.iter().filter(|_| self.is_detailed) {
             facts.heading(Rank::Background, &self.subject(group));
             facts.append_at_most(Rank::Background, self.group(group, told));

@@ -41,9 +41,9 @@ fn repeated(plan: &[Step]) -> Range<usize> {
 fn add_steps(facts: &mut Facts, label: &str, lines: &[(String, Option<String>)], plan: &[Step]) {
     for (line, command) in lines {
         facts.entry(Rank::Decides, label, line);
-        command
-            .iter()
-            .for_each(|command| facts.code(Rank::Decides, label, &format!("   {command}")));
+        if let Some(command) = command {
+            facts.code(Rank::Decides, label, &format!("   {command}"));
+        }
     }
     let mut seen = SortedSet::new();
     for page in plan.iter().flat_map(|step| &step.pages).filter(|page| seen.insert(**page)) {
@@ -101,9 +101,9 @@ impl Explained<'_> {
         };
         facts.entries(Rank::Decides, "from", &state(before));
         facts.entries(Rank::Decides, "to", &state(after));
-        weakness
-            .iter()
-            .for_each(|weakness| facts.entry(Rank::Weakens, "afterwards", &weakness.text));
+        if let Some(weakness) = &weakness {
+            facts.entry(Rank::Weakens, "afterwards", &weakness.text);
+        }
         if let Some(command) = hazard.as_ref().and_then(|hazard| hazard.command.as_ref()) {
             facts.code(Rank::Decides, "to see it", command);
         }

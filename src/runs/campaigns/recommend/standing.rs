@@ -52,12 +52,13 @@ struct Measured<'m> {
 impl Contest<'_> {
     /// In the order of the candidates.
     pub fn standings(&self, comparison: &Comparison) -> Vec<Standing> {
-        self.of(comparison.cells.iter().map(|cell| Measured {
+        let all = comparison.cells.iter().map(|cell| Measured {
             candidate: cell.candidate,
             is_healthy: cell.condition == FaultScenario::Healthy,
             figures: &cell.measured,
             timeout: cell.timeout,
-        }))
+        });
+        self.of(&all.collect::<Vec<_>>())
     }
 
     fn entries(&self, results: &Results) -> Vec<Entry> {
@@ -67,7 +68,7 @@ impl Contest<'_> {
             figures: &point.measured,
             timeout: point.timeout,
         });
-        self.of(all).into_iter().map(|standing| standing.entry).collect()
+        self.of(&all.collect::<Vec<_>>()).into_iter().map(|standing| standing.entry).collect()
     }
 
     /// The candidates whose further rounds may settle which one is best.
@@ -114,19 +115,19 @@ impl Contest<'_> {
         ranking::order(&entries).into_iter().map(|place| ranked[place].clone()).collect()
     }
 
-    fn of<'m>(&self, all: impl Iterator<Item = Measured<'m>> + Clone) -> Vec<Standing> {
+    fn of(&self, all: &[Measured<'_>]) -> Vec<Standing> {
         let standing = |place: usize| {
-            let own = || all.clone().filter(|measured| measured.candidate == place);
+            let own = || all.iter().filter(|measured| measured.candidate == place);
             let is_broken = own().any(|it| it.figures.judgement == Some(Judgement::Broken));
             self.standing(place, own().find(|it| it.is_healthy), is_broken)
         };
         (0..self.candidates.len()).map(standing).collect()
     }
 
-    fn standing(&self, place: usize, healthy: Option<Measured<'_>>, is_broken: bool) -> Standing {
+    fn standing(&self, place: usize, healthy: Option<&Measured<'_>>, is_broken: bool) -> Standing {
         let (candidate, required) = (&self.candidates[place], self.requirements);
         let zone = self.plan.zones[place].iter().position(|it| Some(it.name.as_str()) == self.zone);
-        let figures = healthy.as_ref().map(|healthy| healthy.figures);
+        let figures = healthy.map(|healthy| healthy.figures);
         let seen = figures.map(|all| zone.and_then(|zone| all.zones.get(zone)).unwrap_or(&all.all));
         let seen = seen.cloned().unwrap_or_default();
         // All else being equal, the other operations count, too.

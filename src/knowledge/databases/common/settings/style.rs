@@ -84,9 +84,9 @@ impl PlainStore {
             Versions::VectorClocks => {
                 with.push("vector clocks");
                 if has_repair {
-                    with.push("background repair")
+                    with.push("background repair");
                 } else {
-                    without.push("repair")
+                    without.push("repair");
                 }
                 "store"
             }
