@@ -16,7 +16,7 @@ use crate::rows::Rows;
 /// A source. Tables are read immediately, since that requires the interpreter.
 pub(crate) enum Source {
     File { path: PathBuf, file: File },
-    Table(LoadedHistory),
+    Table(Box<LoadedHistory>),
 }
 
 /// A history in memory.
@@ -45,7 +45,9 @@ impl Source {
         let recorded = LoadedHistory::read(&mut rows, reading);
         match rows.raised {
             Some(raised) => Err(raised),
-            None => Ok(Self::Table(recorded.map_err(|error| in_source("table", &error))?)),
+            None => {
+                Ok(Self::Table(Box::new(recorded.map_err(|error| in_source("table", &error))?)))
+            }
         }
     }
 
@@ -53,7 +55,9 @@ impl Source {
         match self {
             Self::File { path, file } => read_file(&path, file, reading)
                 .map_err(|error| in_source(&path.display().to_string(), &error)),
-            Self::Table(recorded) => Ok(Loaded { recorded, truncated: None, of_run: Vec::new() }),
+            Self::Table(recorded) => {
+                Ok(Loaded { recorded: *recorded, truncated: None, of_run: Vec::new() })
+            }
         }
     }
 }
