@@ -10,7 +10,7 @@ from support import RECIPES, documents, program
 
 EXAMPLE = documents(RECIPES / "github.yml")[0]["jobs"]["night"]["with"]
 NEW = {"new-archive": True}
-REGRESSED = r"regression tests: [1-9] failed"
+REGRESSED = r"\*\*Regressions:\*\* [1-9] failed"
 
 
 @pytest.fixture
