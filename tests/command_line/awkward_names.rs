@@ -77,6 +77,11 @@ fn rendered(shell: &Shell, name: &str) -> String {
     assert_visible(&document);
     let text = |event| match event {
         Event::Text(text) | Event::Code(text) => text.into_string(),
+        Event::Html(tag)
+            if ["<details><summary>Details</summary>", "</details>"].contains(&tag.trim()) =>
+        {
+            "\n".to_owned()
+        }
         Event::Html(_) | Event::InlineHtml(_) => panic!("{document}"),
         _ => "\n".to_owned(),
     };

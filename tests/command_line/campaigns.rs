@@ -125,8 +125,8 @@ fn a_finding_is_shrunk_to_a_workload_that_reproduces_it() {
     let junit = fs::read_to_string(shell.path("t.xml")).expect("it is written");
     assert!(junit.contains("<failure") && junit.contains(anomaly), "{junit}");
     let markdown = fs::read_to_string(shell.path("t.md")).expect("it is written");
-    assert!(markdown.starts_with("### ✗ Not as expected: "), "{markdown}");
-    assert!(markdown.contains(&format!("`quorate run {file}`")), "{markdown}");
+    assert!(markdown.starts_with("### ✗ Not linearizable: "), "{markdown}");
+    assert!(markdown.contains("`quorate regress s/findings/"), "{markdown}");
     // A campaign that expects an anomaly succeeds if it shows up once.
     shell.write("two.toml", STALE.replace("linearizable", anomaly));
     shell.quorate("torture two.toml --runs 8 --ops 300 --store two --quiet").ends(0);
@@ -214,7 +214,7 @@ fn compare_prints_a_recommendation_and_writes_csv_html_and_json() {
     let called = shell.quorate(&format!("{call} --csv c.csv --html c.html")).ends(0);
     assert!(called.out.lines().all(|line| line.chars().count() <= 80), "{}", called.out);
     assert!(called.out.contains("6 configurations kept their guarantees, and 3 guarantee nothing"));
-    assert!(called.out.contains("while a node was cut off"), "{}", called.out);
+    assert!(called.flat().contains("one node is isolated"), "{}", called.out);
     assert!(
         called.out.starts_with("✓ Recommended: lww with N = 3, R = 2, W = 2"),
         "{}",

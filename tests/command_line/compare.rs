@@ -271,7 +271,7 @@ fn a_limit_on_stale_reads_needs_evidence() {
         "compare --like cassandra --read ONE,QUORUM --consistency eventual --rounds 2 --ops 100";
     for more in [
         "--max-stale 0",
-        "--max-stale 0.1% --keys 1k",
+        "--max-stale 0.001% --keys 1k",
         "--max-stale 5% --ycsb c",
         "--max-stale 5% --conditions node-down",
     ] {
@@ -284,9 +284,9 @@ fn a_limit_on_stale_reads_needs_evidence() {
 fn stated_requirements_choose_the_row_or_fail() {
     let shell = Shell::new();
     let call = format!("compare --like kafka --write 0,1,all --min-insync 1,2 --rf 3 {SHORT}");
-    let text = shell.quorate(&format!("{call} --consistency sequential --html p.html")).ends(0).out;
-    assert!(text.starts_with("✓ Recommended: acks=all min.insync.replicas=2\n"), "{text}");
-    let text = text.replace("\n   ", " ");
+    let text =
+        shell.short(&format!("{call} --consistency sequential --html p.html")).ends(0).flat();
+    assert!(text.starts_with("✓ Recommended: acks=all min.insync.replicas=2 simulated"), "{text}");
     assert_eq!(
         [text.matches("not recommended: ").count(), text.matches("not modelled").count()],
         [5, 2],

@@ -250,10 +250,10 @@ fn every_command_takes_a_deployment() {
         "torture --runs 2 --ops 300",
     ] {
         let called = shell.quorate(&format!("{command} --from d.toml")).ends(0);
-        assert!(called.err.contains("without the other nodes, racks"), "{command}: {}", called.err);
+        assert!(called.err.contains("without the other nodes"), "{command}: {}", called.err);
     }
     let called = shell.quorate("compare --from d.toml --rounds 1 --conditions healthy --ops 200");
-    assert!(called.out.contains("a full repair ends"), "{called:#?}");
+    assert!(called.out.contains("A full repair ends"), "{called:#?}");
 }
 
 #[test]
@@ -286,11 +286,8 @@ fn what_is_recommended_is_confirmed_by_its_command() {
     let shell = Shell::new();
     let out = shell.quorate("recommend cassandra --read SERIAL --rounds 1").ends(0).out;
     let words: Vec<&str> = out.split_whitespace().collect();
-    let command = words
-        .iter()
-        .skip_while(|word| **word != "quorate")
-        .skip(1)
-        .take_while(|word| **word != "evidence");
+    let command =
+        words.iter().skip_while(|word| **word != "quorate").skip(1).filter(|word| **word != "\\");
     shell
         .quorate(&format!("{} --seed 1 --ops 2000", command.copied().collect::<Vec<_>>().join(" ")))
         .ends(0);
@@ -319,14 +316,17 @@ fn text_and_json_agree(shell: &Shell, arguments: &str) -> bool {
             .map(|cell| cell.parse().unwrap_or(0_u64))
     };
     assert_eq!(json["survives"], both(figures(0).min(), figures(1).min()), "{arguments}\n{text}");
-    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
     let assumptions =
         json["assumptions"].as_array().expect("a list").iter().map(|one| &one["text"]);
-    for said in [&json["summary"], &json["name"], &json["promise"]["because"]]
-        .into_iter()
-        .chain(assumptions)
-    {
-        assert!(words.contains(said.as_str().expect("it is text")), "{arguments}: {said}\n{text}");
+    // The text names plain quorums by their store.
+    let name = Some(&json["name"]).filter(|_| !arguments.starts_with("quorums"));
+    let summary = [&json["summary"], &json["promise"]["because"]];
+    for said in summary.into_iter().chain(name).chain(assumptions) {
+        assert!(
+            words.contains(&said.as_str().expect("it is text").to_lowercase()),
+            "{arguments}: {said}\n{text}"
+        );
     }
     true
 }

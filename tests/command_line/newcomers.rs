@@ -58,7 +58,9 @@ fn the_workload_of_init_means_the_same_as_its_options_for_every_database() {
             let [given, written] = [&*cluster, "quorate.toml"]
                 .map(|it| shell.quorate(&format!("explain {it}")).ends(0).out);
             // The file states levels, where the options leave them to defaults.
-            let answer = |text: &str| text.lines().take(6).collect::<Vec<_>>().join("\n");
+            // It also names the style of plain quorums, which the options leave open.
+            let lines = if cluster.starts_with("quorums") { 1 } else { 6 };
+            let answer = |text: &str| text.lines().take(lines).collect::<Vec<_>>().join("\n");
             assert_eq!(answer(&given), answer(&written), "{cluster}");
         }
     }
@@ -228,7 +230,7 @@ fn the_usual_results_fit_a_screen() {
     let shell = Shell::new();
     for system in SYSTEMS {
         for call in ["explain", "run --ops 1000 --seed 1 --expect promise --like"] {
-            let text = shell.quorate(&format!("{call} {}", system.name)).out;
+            let text = shell.short(&format!("{call} {}", system.name)).out;
             assert!((5..=50).contains(&text.lines().count()), "{call} {}: {text}", system.name);
         }
     }

@@ -16,7 +16,7 @@ fn the_exit_code_depends_on_the_expected_outcome() {
     shell.quorate(&format!("{loose} --expect dirty-read")).ends(1);
     shell.write("hard.toml", "[clients]\nvalues = 2\nkeys = 1\nops = 500\n");
     let hard = shell.quorate("run hard.toml --seed 1 --budget 10").ends(2);
-    assert!(hard.out.contains("no verdict: the budget ran out (see --budget)"), "{}", hard.out);
+    assert!(hard.out.contains("No verdict: the budget ran out (see --budget)"), "{}", hard.out);
 }
 
 #[test]

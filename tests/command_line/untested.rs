@@ -246,7 +246,11 @@ fn systems_guarantee_no_more_than_they_do_with_few_replicas_or_without_sessions(
     ] {
         let called = shell.quorate(&format!("explain {system}")).ends(0);
         let found = called.out.lines().find(|line| line.starts_with("guaranteed"));
-        let found = found.unwrap_or_default().replace("guaranteed ", "");
+        let found = found
+            .unwrap_or_default()
+            .to_lowercase()
+            .replace("guaranteed ", "")
+            .replace("only ", "");
         assert!(found.trim_start().starts_with(guaranteed), "{system}: {found}");
     }
     let queue = shell.quorate("explain rabbitmq --json").ends(0).json();

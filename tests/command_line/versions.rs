@@ -110,7 +110,9 @@ fn cluster(miscount: u64) -> Shell {
 fn a_stored_run_passes_later_checks_only_if_its_revisions_agreed() {
     for (miscount, of_run, of_checks) in [(0, 0, 0), (1000, 1, 2)] {
         let shell = cluster(miscount);
-        let verdict = shell.quorate("run etcd.toml --seed 1 --json").ends(of_run).json();
+        // This server does not tell its free room, so there is a warning.
+        let called = shell.quorate("run etcd.toml --seed 1 --json").ends(of_run);
+        let verdict = super::shell::read_json(called.out.as_bytes());
         let anomaly = verdict["violations"][0]["anomaly"].as_str();
         assert_eq!(anomaly, (miscount > 0).then_some("version-order"));
         let run = shell.only_run();

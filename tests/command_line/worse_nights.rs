@@ -43,7 +43,8 @@ fn a_weaker_guarantee_leads_every_view_and_fails_until_it_is_accepted_or_undone(
         }
     }
     let without_gate = night("serializable", "--json").ends(0).campaign_json();
-    assert!(without_gate["headline"]["text"].to_string().contains(cause), "{without_gate}");
+    assert!(without_gate["facts"].to_string().contains(cause), "{without_gate}");
+    assert!(without_gate["headline"]["text"].to_string().contains("worse than"), "{without_gate}");
     let changes = without_gate["changes"].as_array().expect("a list");
     let ids: Vec<&str> = changes.iter().filter_map(|change| change["id"].as_str()).collect();
     accept(&shell, &ids);

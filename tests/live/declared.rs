@@ -167,7 +167,7 @@ mod slowly {
             &dynamo(),
             ("none", first_run),
             0,
-            &["these kinds of faults: clock-skew", "full-disks"],
+            &["These kinds of faults: clock-skew", "full-disks"],
         );
     }
 }

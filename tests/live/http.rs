@@ -88,7 +88,7 @@ fn nodes_that_do_not_communicate_are_not_eventually_consistent() {
             "promise = \"eventual\"\n[clients]\ntime_limit = \"1s\"\nrestart_timeout = \"2s\"\n";
         let output = headline("QUORATE_PEERS=", rest, 1);
         assert!(output.starts_with("✗ BUG: eventual consistency is guaranteed"), "{output}");
-        assert!(output.contains("no node ever connected to another"), "{output}");
+        assert!(output.contains("No node ever connected to another"), "{output}");
         // Nodes that are in touch may only lag, unless there is a deadline.
         let greet = "for peer in $QUORATE_PEERS; do curl -sm 1 ${peer#*=}; done; QUORATE_PEERS=";
         let output = headline(greet, rest, 2);

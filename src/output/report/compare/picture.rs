@@ -37,7 +37,9 @@ impl ComparisonReport<'_> {
                 all.push((label.clone(), text.clone()));
             }
         }
-        let date = self.provenance.map(|it| format!(", {}", it.date)).unwrap_or_default();
+        // A simulation gives the same picture on every day.
+        let date = self.provenance.filter(|_| !self.plan.is_simulated());
+        let date = date.map(|it| format!(", {}", it.date)).unwrap_or_default();
         all.push(("version".to_owned(), format!("quorate {}{date}", env!("CARGO_PKG_VERSION"))));
         all
     }
