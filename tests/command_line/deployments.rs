@@ -309,7 +309,9 @@ fn text_and_json_agree(shell: &Shell, arguments: &str) -> bool {
         return false;
     }
     let (text, json) = (called.ends(0).out, answer(arguments, 0));
-    let rows = text.lines().filter_map(|line| line.split_once("failures survived"));
+    // The quorums that simulate one key have their own table.
+    let own = text.lines().take_while(|line| !line.starts_with("The quorums that simulate"));
+    let rows = own.filter_map(|line| line.split_once("failures survived"));
     let figures = |column| {
         rows.clone()
             .filter_map(move |(_, row)| row.split_whitespace().nth(column))

@@ -44,7 +44,7 @@ fn protocol_selects_any_protocol_and_rejects_inapplicable_quorums() {
                     format!("{protocol} with N = 3"),
                 ];
                 let is_shown = label.iter().any(|label| called.out.contains(label))
-                    || called.out.contains("atomic store") && protocol.to_string() == "abd";
+                    || called.out.contains("atomic store") && protocol == "abd";
                 assert!(is_shown, "{call}: {}", called.out);
             }
             let sized = format!("{command} --protocol {protocol} --r 2 --w 2 {rest} --quiet");

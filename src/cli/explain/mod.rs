@@ -333,7 +333,11 @@ fn of_model(
         (json["r"], json["w"]) = (r.into(), w.into());
     }
     let mut facts = Facts::default();
-    facts.append_at_most(Rank::Decides.only_if(is_asked), figures.unwrap_or_default());
+    if let Some(figures) = figures.filter(|figures| !figures.is_empty()) {
+        let rank = Rank::Decides.only_if(is_asked);
+        facts.heading(rank, "The quorums that simulate one key:");
+        facts.append_at_most(rank, figures);
+    }
     Ok((facts, json))
 }
 
