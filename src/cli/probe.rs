@@ -3,20 +3,23 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Error, Result, bail};
+use clap::builder::PossibleValuesParser;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::WorldKind;
-use quorate_knowledge::workloads::{Overrides, Target};
+use quorate_knowledge::workloads::{Experiments, Overrides, Target};
 use quorate_nodes::live::{RunPaths, enter_own_mounts};
 use quorate_output::report::{ProbeReport, entry};
 use quorate_output::view;
-use quorate_runs::probe::{Plan, Probed, SEED};
+use quorate_runs::probe::{Experiment, Plan, Probed, SEED};
 use quorate_runs::store::{RunDir, RunInfo};
 use quorate_runs::support::extra;
 
 use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
+use super::next::Next;
+use super::number::number_in;
 use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::target::TargetArgs;
@@ -30,7 +33,9 @@ const EXAMPLES: &str = "Examples:
   quorate probe --system etcd --read serializable
       the real etcd, started on this machine
   quorate probe my-store.toml
-      your own server, which the file describes; see docs/probe.md";
+      your own server, which the file describes; see docs/probe.md
+  quorate probe --system etcd --experiment lease
+      only one experiment";
 
 /// The options of a run for which a probe has no use.
 const UNUSED: [&str; 8] = [
@@ -74,6 +79,12 @@ pub(super) struct ProbeArgs {
     /// How long a client waits for an answer. It must exceed the store's own timeouts (default: 12s on real nodes).
     #[arg(long, value_name = "TIME", value_parser = super::number::bounded_duration)]
     timeout: Option<Nanos>,
+    /// Only carry out these experiments (default: all that are possible).
+    #[arg(long, alias = "experiments", value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(Experiments::NAMES))]
+    experiment: Vec<String>,
+    /// Most experiments that run at once, each on servers of its own (default: as many as the machine has room for).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
+    jobs: Option<u16>,
     /// Directory in which a directory for the history and the logs is created.
     #[arg(long, value_name = "DIR", default_value = "probes")]
     store: PathBuf,
@@ -124,6 +135,8 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
     if args.timeout == Some(0) {
         bail!("--timeout 0: no operation could succeed; expected a time such as 12s");
     }
+    let chosen: Vec<_> =
+        args.experiment.iter().filter_map(|name| Experiment::named(name)).collect();
     let mut plans = Vec::new();
     let mut required = None;
     for (ProbeArgs { workload: path, target, .. }, line) in each_setting(args)? {
@@ -137,7 +150,8 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         super::database::refuse_lists(
             of_server.into_iter().flat_map(|real| &real.spec().settings),
         )?;
-        let plan = Plan::new(workload, args.timeout, target.names_faults()).map_err(Error::msg)?;
+        let plan = Plan::with_experiments(workload, args.timeout, target.names_faults(), &chosen);
+        let plan = plan.map_err(Error::msg)?;
         if target.dry_run || workload.target.is_existing() && !args.allow_outage {
             return only_plan(args, &plan);
         }
@@ -163,7 +177,12 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         }
     }
     let report = ProbeReport::new(&all, plans.len());
-    let answer = completed(report.answer(required.as_ref()), &|_| None);
+    let answer = completed(report.answer(required.as_ref()), &|line| {
+        let failed = all.iter().flat_map(Probed::failed_experiments).next()?;
+        let line = line.without(&["experiment"]).with("experiment", failed.name());
+        (chosen != [failed])
+            .then(|| Next::new("This repeats only the experiment that has failed", line))
+    });
     args.ci.write(&report.junit(&answer), &view::markdown(&answer));
     if let Some(file) = &args.html {
         file.write_view(|| report.page(&answer));
@@ -176,6 +195,8 @@ fn plan_text(plan: &Plan) -> String {
     for (place, step) in plan.steps().iter().enumerate() {
         entry(&mut text, if place == 0 { "plan" } else { "" }, step);
     }
+    let names: Vec<&str> = plan.experiments().into_iter().map(Experiment::name).collect();
+    entry(&mut text, "experiments", &names.join(", "));
     if let Some(existing) = plan.workload.existing() {
         entry(&mut text, "faults reach", &super::reach::planned(existing));
         for (name, command) in
@@ -194,7 +215,8 @@ fn plan_text(plan: &Plan) -> String {
 }
 
 fn only_plan(args: &ProbeArgs, plan: &Plan) -> Result<Exit> {
-    args.output.print(|| serde_json::json!({ "plan": plan.steps() }), || plan_text(plan))?;
+    let json = || serde_json::json!({ "plan": plan.steps(), "experiments": plan.experiments() });
+    args.output.print(json, || plan_text(plan))?;
     if !args.target.dry_run {
         bail!(
             "nothing was done, since this plan stops the cluster; expected --allow-outage to carry it out"
@@ -223,7 +245,10 @@ fn carry_out(
         ..RunPaths::new(super::run::this_program(), dir.path().to_owned())
     };
     let probed = Progress::during_steps("probing", args.output.hides_progress(), |describe| {
-        plan.run(world, &dir, &paths, &|experiment| describe(format!("{name}: {experiment}")))
+        let jobs = args.jobs.map_or(usize::MAX, usize::from);
+        plan.run(world, (&dir, &paths), jobs, &|experiment| {
+            describe(format!("{name}: {experiment}"))
+        })
     })?;
     let report = ProbeReport::new(std::slice::from_ref(&probed), 1);
     let page = report.page(&report.answer(None));

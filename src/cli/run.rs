@@ -232,7 +232,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     match outcome {
         Outcome::Checked(checked) => ended.print(&checked, trace),
         Outcome::Unchecked { run, headline } => ended.print_unchecked(&run, headline),
-        Outcome::NodeFailed { error, verdict } => ended.print_node_failure(error, &verdict),
+        Outcome::NodeFailed { error, verdict, .. } => ended.print_node_failure(error, &verdict),
     }
 }
 

@@ -263,6 +263,17 @@ impl TortureArgs {
         {
             return Some(next);
         }
+        // A longer run does not help a real store that has stopped serving, or has never begun to.
+        let first = tally.inconclusive.first().filter(|_| tested.workload.is_real());
+        if first.is_some_and(Inconclusive::has_stopped_serving) {
+            let command = format!("quorate report {} --open", shell_path(dir));
+            return Some(Next::new("This shows the run with its logs", command));
+        }
+        if first.is_some_and(Inconclusive::has_never_served)
+            && let Some(next) = tested.with_fewer_clients()
+        {
+            return Some(next);
+        }
         // The faults of one seed may leave the cluster no time, however long its run is.
         if self.runs.is_some_and(|runs| runs < RUNS_ENOUGH) && !tested.workload.is_real() {
             tested.line = tested.line.with("runs", RUNS_ENOUGH).with("ops", manifest.ops.max(1000));

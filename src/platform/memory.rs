@@ -131,7 +131,7 @@ impl Memory {
     }
 
     /// The bytes that are left for this process and its children together.
-    pub(crate) fn shared_free(&self) -> Option<u64> {
+    pub fn shared_free(&self) -> Option<u64> {
         self.limits.iter().filter(|limit| !limit.by.counts_reserved()).map(|limit| limit.free).min()
     }
 

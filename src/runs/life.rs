@@ -10,11 +10,12 @@ use std::sync::mpsc::Sender;
 use anyhow::{Context, Result};
 use quorate_checker::{Assessment, Budget, Cancel, Conclusion, Event, Gap, History};
 use quorate_harness::simulator::Detail;
+use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::counted;
-use quorate_harness::world::{LiveError, Traffic, World, WorldError, WorldKind};
+use quorate_harness::world::{LiveError, Traffic, World, WorldKind};
 use quorate_knowledge::guarantee::Requirements;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::{RunSpec, Target};
 use quorate_nodes::live::{ClusterSlot, Live, LiveSpec, RunPaths};
 
 use crate::judge::gate::Marks;
@@ -27,7 +28,7 @@ use crate::run::{
     Bounds, Cut, Progress, Run, RunError, Stage, run_with_notices, simulate_with, start_world,
 };
 use crate::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
-use crate::timing::Timing;
+use crate::timing::{NodeFailure, Timing};
 use crate::verdict::{VerdictFile, caveats_of_run};
 
 /// A run that is about to begin.
@@ -90,6 +91,8 @@ pub enum Outcome {
     NodeFailed {
         error: LiveError,
         verdict: Box<VerdictFile>,
+        /// The result of the history alone; `None` if that is only in its file.
+        until_then: Option<Box<Checked>>,
     },
 }
 
@@ -137,20 +140,20 @@ impl Life<'_> {
         };
         let (recorded, cut) = self.record(world, &mut history, observer);
         let digest = history.finish().context("cannot write the history");
-        let run = match recorded {
-            // In a cluster that already runs, this error is about the fault commands of the user.
-            Err(RunError::World(WorldError::Live(LiveError::Node { node, problem, log })))
-                if !workload.target.is_existing() =>
-            {
-                return self.conclude_node_failure(node, problem, log);
-            }
-            run => run.with_context(so_far)?,
-        };
+        let mut run = recorded.with_context(so_far)?;
+        if matches!(workload.target, Target::Installed(_)) {
+            run.read_repeated_errors(dir.path());
+        }
         self.save_end(&run, digest?)?;
-        if self.options.record_only {
-            self.conclude_unchecked(run, cut)
+        let (seed, failure) = (self.info.seed, run.timing.service.store.node_failure.take());
+        let outcome = if self.options.record_only {
+            self.conclude_unchecked(run, cut)?
         } else {
-            self.conclude(run, cut, observer)
+            self.conclude(run, cut, observer)?
+        };
+        match failure {
+            Some(failure) => after_node_failure((workload, seed), dir, failure, outcome),
+            None => Ok(outcome),
         }
     }
 
@@ -254,20 +257,27 @@ impl Life<'_> {
         };
         Ok(Outcome::Unchecked { run: Box::new(run), headline })
     }
+}
 
-    fn conclude_node_failure(self, node: String, problem: String, log: String) -> Result<Outcome> {
-        let headline = Headline::violated(format!("BUG: node {node} {problem}"), false);
-        let evidence = format!("The failure of {node}\n{log}");
-        self.dir.save_failure(&headline.text, &evidence)?;
-        let verdict =
-            VerdictFile::of_node_failure(self.workload, self.info.seed, headline, &evidence);
-        verdict.save(self.dir)?;
-        self.dir.save_info(&RunInfo { status: Status::Interrupted, ..self.info })?;
-        Ok(Outcome::NodeFailed {
-            error: LiveError::Node { node, problem, log },
-            verdict: Box::new(verdict),
-        })
-    }
+/// Puts the failure of a node before the outcome of the history that it has ended.
+fn after_node_failure(
+    (workload, seed): (&RunSpec, Seed),
+    dir: &RunDir,
+    failure: NodeFailure,
+    outcome: Outcome,
+) -> Result<Outcome> {
+    let NodeFailure { node, problem, log } = &failure;
+    let headline = Headline::violated(format!("BUG: node {node} {problem}"), false);
+    let evidence = format!("The failure of {node}\n{log}");
+    dir.save_failure(&headline.text, &evidence)?;
+    let until_then = if let Outcome::Checked(checked) = outcome { Some(checked) } else { None };
+    let verdict = match &until_then {
+        Some(checked) => checked.verdict.clone(),
+        None => VerdictFile::of_unchecked(workload, seed),
+    };
+    let verdict = Box::new(verdict.with_node_failure(headline, &evidence));
+    verdict.save(dir)?;
+    Ok(Outcome::NodeFailed { error: failure.into(), verdict, until_then })
 }
 
 /// Why a run was cut short, as a clause.

@@ -7,6 +7,7 @@ mod assignment;
 mod bounds;
 mod faults;
 mod object_ops;
+mod repeated_errors;
 mod replicas;
 mod runner;
 mod script;
@@ -217,10 +218,21 @@ pub(crate) fn run_live(
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
     let mut world = start_world(place, kind, workload, seed).map_err(WorldError::from)?;
-    run_with_notices(&mut *world, recorder, workload, seed, None, watch)
+    run_in(&mut *world, recorder, workload, seed, watch)
 }
 
-/// Runs a workload without a script in any world, and sends sentences for the user to `notices`.
+/// Runs a workload without a script in any world. A node that fails is an error.
+pub(crate) fn run_in(
+    world: &mut dyn World,
+    recorder: Recorder<'_>,
+    workload: &RunSpec,
+    seed: Seed,
+    watch: &mut dyn FnMut(Progress) -> bool,
+) -> Result<Run, RunError> {
+    Runner::new(workload, seed, world, recorder).run(watch)
+}
+
+/// The same, but a node that fails only stops the run. Sends sentences for the user to `notices`.
 pub(crate) fn run_with_notices(
     world: &mut dyn World,
     recorder: Recorder<'_>,
@@ -231,6 +243,7 @@ pub(crate) fn run_with_notices(
 ) -> Result<Run, RunError> {
     let mut runner = Runner::new(workload, seed, world, recorder);
     runner::send_notices(&mut runner, notices);
+    runner.outlast_nodes();
     runner.run(watch)
 }
 
@@ -241,8 +254,11 @@ pub(crate) fn operate<T>(
     workload: &RunSpec,
     goes_on: &dyn Fn() -> bool,
     work: impl FnOnce(&mut dyn Operator) -> T,
-) -> T {
-    runner::hand_to(&mut Runner::new(workload, Seed(0), world, recorder), &mut |_| goes_on(), work)
+) -> (T, Run) {
+    let mut runner = Runner::new(workload, Seed(0), world, recorder);
+    runner.outlast_nodes();
+    let result = runner::hand_to(&mut runner, &mut |_| goes_on(), work);
+    (result, runner::break_off(runner))
 }
 
 /// The stores that the tests of the command line put in the place of live clusters.

@@ -20,7 +20,8 @@ pub use service::Service;
 pub(crate) use stalls::Availability;
 pub(crate) use store::{
     Absence, AuditRestart, BrokenRule, Contradiction, Disagreement, Divergence, FinalWrites, Hang,
-    MissingWrites, Remains, Replicas, ReplicasByCall, Shortfall, VersionedOp,
+    LastingOutage, MissingWrites, NodeFailure, Remains, Replicas, ReplicasByCall, Shortfall,
+    VersionedOp,
 };
 pub use store::{ReplicaComparison, StoreEvidence};
 

@@ -272,6 +272,17 @@ impl Tested<'_> {
         )
     }
 
+    /// For a store that has served its first requests, but not the load. `None` if that cannot be lower.
+    pub(in crate::cli) fn with_fewer_clients(&self) -> Option<Next> {
+        let clients = self.workload.clients.count;
+        let line = self.line.with("clients", (clients / 5).max(1));
+        Next::checked(
+            format!("Most operations failed even without a fault. This tests the store with fewer than {clients} clients"),
+            &line,
+        )
+        .filter(|_| clients > 1)
+    }
+
     /// For a test that has been lengthened.
     pub(in crate::cli) fn after_too_little(&self) -> Option<Next> {
         self.without_guarantee().or_else(|| Next::checked("A longer run may decide it", &self.line))

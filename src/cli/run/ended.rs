@@ -2,9 +2,9 @@
 
 use anyhow::{Context, Result};
 use quorate_checker::{Conclusion, Gap};
-use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::escape::shell_path;
+use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::sentence;
 use quorate_harness::world::{LiveError, WorldKind};
@@ -153,6 +153,12 @@ impl Ended<'_> {
         if checked.grounds.needs_larger_budget {
             return for_budget(&tested.line, args.budget.budget);
         }
+        if !is_simulated
+            && checked.timing.service.has_collapsed_without_faults()
+            && let Some(next) = tested.with_fewer_clients()
+        {
+            return Some(next);
+        }
         if workload.config.n == 1
             && is_simulated
             && matches!(guarantee.gaps(), [Gap::FaultMissed(_), ..])
@@ -171,11 +177,14 @@ impl Ended<'_> {
             );
         }
         let is_undecided = matches!(guarantee.conclusion(), Conclusion::Undecided(_));
-        // Without faults, a store that has stopped serving will not serve a longer run either.
+        // A store that has stopped serving will not serve a longer run either.
+        let has_stopped_serving = |gap: &Gap| {
+            workload.nemesis.is_empty()
+                || matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. })
+        };
         if is_undecided
             && !is_simulated
-            && workload.nemesis.is_empty()
-            && !guarantee.gaps().is_empty()
+            && guarantee.gaps().iter().any(has_stopped_serving)
             && checked.cut.is_none()
         {
             return Some(Next::page(dir.path()));
@@ -202,16 +211,11 @@ impl Ended<'_> {
         let result = of_page.as_ref().unwrap_or(stored);
         args.write_for_ci(workload, result);
         if args.keep.record_only || workload.own_server().is_none() {
+            stored.caveats.warnings.iter().for_each(|warning| warn_once(warning));
             return Err(error).with_context(|| format!("the history recorded so far is in {path}"));
         }
         let mut answer = stored_answer(result);
         answer.facts.entries(Rank::Decides, "last faults", &last_faults(dir.path()));
-        if let Some(title) = result.first_violation()
-            && workload.promise().condition == Condition::Linearizable
-        {
-            let text = format!("the history until then is not linearizable: {title}");
-            answer.facts.entry(Rank::Decides, "also", &text);
-        }
         answer.facts.append(files(dir, info, workload));
         let answer = completed(answer, &|_| Some(Next::page(dir.path())));
         let exit =

@@ -207,6 +207,39 @@ impl Plan {
         leader: &mut dyn FnMut() -> Option<NodeId>,
     ) -> Fault {
         let candidates = self.candidates(config.n, earlier, leader);
+        self.draw_among(candidates, config, earlier, leader)
+    }
+
+    /// The same, while earlier steps of the same kind hold some nodes. A follower among those is drawn again, since the
+    /// fault would change nothing there.
+    fn draw_beside(
+        &mut self,
+        held: NodeSet,
+        config: &Configuration,
+        earlier: &[NodeSet],
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Fault {
+        let candidates = self.candidates(config.n, earlier, leader);
+        let fault = self.draw_among(candidates, config, earlier, leader);
+        let is_void = self.schedule.directions.role == Some(NodeRole::Follower)
+            && !self.hit.is_empty()
+            && held.contains_all(self.hit);
+        match candidates.map(|nodes| nodes.difference(held)) {
+            Some(others) if is_void && !others.is_empty() => {
+                self.count -= 1;
+                self.draw_among(Some(others), config, earlier, leader)
+            }
+            _ => fault,
+        }
+    }
+
+    fn draw_among(
+        &mut self,
+        candidates: Option<NodeSet>,
+        config: &Configuration,
+        earlier: &[NodeSet],
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Fault {
         let FaultSchedule { kind, targets, value, .. } = &self.schedule;
         let is_aimed =
             self.begins_with_leader && self.count == 0 && targets.contains(&Targets::Leader);
@@ -340,6 +373,11 @@ impl Nemesis {
         let sequence = self.sequence_of(index);
         let earlier: Vec<NodeSet> =
             self.plans[sequence.start..index].iter().map(|plan| plan.hit).collect();
+        let kind = self.plans[index].schedule.kind;
+        let in_force = self.plans[sequence.start..index]
+            .iter()
+            .filter(|plan| plan.schedule.kind == kind && plan.undo.is_some());
+        let held = in_force.fold(NodeSet::EMPTY, |held, plan| held.union(plan.hit));
         let plan = &mut self.plans[index];
         let at = Some(plan.next_at).filter(|at| *at != NEVER)?;
         plan.has_begun = true;
@@ -355,7 +393,7 @@ impl Nemesis {
             // The moment would be over before the nodes have said who leads.
             let fault = match plan.cue_outcome {
                 Some(CueOutcome::Reached(..)) => plan.draw(&self.config, &earlier, &mut || None),
-                _ => plan.draw(&self.config, &earlier, leader),
+                _ => plan.draw_beside(held, &self.config, &earlier, leader),
             };
             plan.is_quiet = plan.schedule.directions.is_quiet;
             plan.undo = fault.undo();

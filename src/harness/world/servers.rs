@@ -14,6 +14,15 @@ pub trait Servers {
     /// For each node with a sound disk, the first line in which it has reported corruption or a failed assertion.
     fn corruption_reports(&self) -> Vec<CorruptionReport>;
 
+    /// The panics and fatal signals of nodes that a fault had given a reason to exit, as clauses. Each kind is listed once.
+    fn excused_crashes(&self) -> Vec<String>;
+
+    /// The ids of the processes that supervise the programs of the nodes that run.
+    fn processes(&self) -> Vec<u32>;
+
+    /// Whether a node has passed a health check since it was last started. This does not wait for the check.
+    fn has_been_healthy(&mut self, node: NodeId) -> bool;
+
     /// The lines that the nodes have logged since the last call, or since they were first started.
     fn take_lines(&mut self) -> Vec<(NodeId, String)>;
 

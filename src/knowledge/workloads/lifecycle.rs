@@ -37,14 +37,33 @@ pub struct Lifecycle {
 pub enum Experiments {
     /// Those of a probe, instead of the load.
     Probe,
+    /// Only the experiment of a probe that has this name.
+    Only(&'static str),
     /// After the load, a write and a read whose quorums do not overlap.
     DisjointQuorums,
 }
 
 impl Experiments {
+    /// The experiments of a probe, the cheapest first.
+    pub const NAMES: [&str; 12] = [
+        "ties",
+        "siblings",
+        "lease",
+        "clocks",
+        "power-cut",
+        "overwrite",
+        "first-write",
+        "delete",
+        "write-back",
+        "absent-key",
+        "silent-replicas",
+        "stopped-replicas",
+    ];
+
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Probe => "probe",
+            Self::Only(name) => name,
             Self::DisjointQuorums => "disjoint-quorums",
         }
     }
@@ -52,13 +71,9 @@ impl Experiments {
     fn read(file: &File, workload: &RunSpec) -> Resolved<Option<Self>> {
         const FIELD: &str = "clients.experiments";
         let Some(field) = file.get::<String>(FIELD)? else { return Ok(None) };
-        let problem = match one_of(
-            &file.source,
-            &field,
-            FIELD,
-            [Self::Probe, Self::DisjointQuorums],
-            Self::name,
-        )? {
+        let all =
+            [&[Self::Probe, Self::DisjointQuorums][..], &Self::NAMES.map(Self::Only)].concat();
+        let problem = match one_of(&file.source, &field, FIELD, all, Self::name)? {
             _ if file.has("runbook") || workload.script.is_some() => {
                 "they have steps of their own; expected no script or runbook"
             }
@@ -164,7 +179,7 @@ impl RunSpec {
 
     /// Whether the experiments of a probe take the place of its load.
     pub fn is_probe(&self) -> bool {
-        self.lifecycle.experiments == Some(Experiments::Probe)
+        matches!(self.lifecycle.experiments, Some(Experiments::Probe | Experiments::Only(_)))
     }
 
     /// Whether a script or a runbook says what happens, so that campaigns must not vary it.

@@ -145,10 +145,11 @@ impl Node {
     /// Kills its programs. False if it had none.
     fn stop(&mut self) -> bool {
         let has_run = !self.running.is_empty();
-        self.lifecycle.end();
         for mut process in self.running.drain(..) {
+            self.lifecycle.note_crash(&mut process);
             process.kill();
         }
+        self.lifecycle.end();
         // Only now, or the syncs that it holds back would still happen.
         self.sync_delayer = None;
         has_run
@@ -561,10 +562,11 @@ impl Hosts for Installed {
 
     /// Many servers refuse writes after such an error until they are restarted, so an operator restarts them.
     fn free_disk(&mut self, id: NodeId) -> Result<bool, LiveError> {
-        if !std::mem::take(&mut self.lifecycle(id).disk.is_full) {
+        if !self.lifecycle(id).disk.is_full {
             return Ok(false);
         }
         self.kill(id, false);
+        self.lifecycle(id).disk.is_full = false;
         self.start(id)
     }
 

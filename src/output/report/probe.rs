@@ -1,10 +1,13 @@
 //! The result of a probe: what is declared, beside what was measured.
 
+use std::path::Path;
+
 use maud::html;
-use quorate_harness::support::wording::counted;
+use quorate_harness::support::escape::shell_path;
+use quorate_harness::support::wording::{counted, sentence};
 use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
 use quorate_runs::judge::{Headline, Mark};
-use quorate_runs::probe::{Observation, Probed};
+use quorate_runs::probe::{Failure, Observation, Probed, REGRESSIONS};
 use serde_json::{Value as Json, json};
 
 use super::Required;
@@ -45,7 +48,13 @@ impl<'p> ProbeReport<'p> {
             NOT_TESTED,
             &shared,
         );
-        self.probes.iter().for_each(|probed| facts.code(Rank::Decides, "stored", &probed.stored));
+        for probed in self.probes {
+            facts.code(Rank::Decides, "stored", &probed.stored);
+            if !probed.regression_tests.is_empty() {
+                let tests = shell_path(Path::new(&probed.stored).join(REGRESSIONS));
+                facts.code(Rank::Decides, "after a fix", &format!("quorate regress {tests}"));
+            }
+        }
         Answer::new(self.headline.clone(), facts)
     }
 
@@ -95,12 +104,20 @@ fn of_setting(probed: &Probed, has_headline: bool, shared: &[String]) -> Facts {
             if is_wrong { format!("{measured} ✗") } else { measured },
         ]);
     }
-    facts.table(Rank::Decides, table);
+    if table.len() > 1 {
+        facts.table(Rank::Decides, table);
+    }
     if let Some(table) = probed.quorums_table() {
         facts.paragraph(Rank::Decides, TABLE_ABOUT);
         facts.listing(Rank::Decides, &table);
     }
     facts.entries(Rank::Decides, "found", &probed.counterexamples());
+    for Failure { what, story, lines, .. } in &probed.failures {
+        facts.entry(Rank::Decides, "found", &[&[sentence(what)], &story[..]].concat().join(" "));
+        if !lines.is_empty() {
+            facts.listing(Rank::Decides, lines);
+        }
+    }
     facts.entries(
         Rank::Weakens.only_if(headline.mark != Mark::Violated),
         "allowed",
@@ -138,7 +155,7 @@ fn rows(probed: &Probed) -> Vec<([String; 3], bool)> {
             property.is_declared && property.observation != Observation::Held,
         ))
     });
-    sizes.into_iter().chain(properties).collect()
+    sizes.into_iter().filter(|_| probed.counts_replicas).chain(properties).collect()
 }
 
 fn subject(probed: &Probed) -> String {

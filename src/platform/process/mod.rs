@@ -7,6 +7,7 @@ mod crash;
 mod out_of_memory;
 mod supervisor;
 mod table;
+mod waits;
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -26,6 +27,7 @@ pub use crash::Crash;
 pub use rustix::process::Signal;
 pub use supervisor::{OnParentDeath, STOP, Supervisor, supervise};
 pub use table::{Identity, descendants, end_orphans, exists, prepare_kill, signal_descendants};
+pub use waits::ThreadWaits;
 
 /// How much of the end of a log is read for its last lines.
 const LAST_BYTES: u64 = 4 << 10;

@@ -12,10 +12,12 @@ use super::faults::Faults;
 use super::{Operator, Plan, Reply, Request};
 use crate::error::RunError;
 
+pub(crate) const INTERRUPTED: &str = "interrupted";
+
 /// Why the probe cannot go on. It is displayed as a clause.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Stop {
-    #[error("interrupted")]
+    #[error("{INTERRUPTED}")]
     Interrupted,
     #[error("the time of the run was up")]
     OutOfTime,
@@ -50,6 +52,10 @@ pub(super) struct Driver<'p> {
     pub(super) nodes: Vec<NodeId>,
     /// The nodes that accepted writes when the experiment began.
     pub(super) writers: Vec<NodeId>,
+    /// The numbers of nodes that a read and a write were seen to need.
+    pub(super) sizes: Option<[usize; 2]>,
+    /// Nobody waits for the replies to operations that began before this time.
+    abandoned_before: Nanos,
 }
 
 impl<'p> Driver<'p> {
@@ -73,6 +79,8 @@ impl<'p> Driver<'p> {
             unserved: BTreeSet::new(),
             nodes: (0..plan.workload.config.n).collect(),
             writers: Vec::new(),
+            sizes: None,
+            abandoned_before: 0,
         }
     }
 
@@ -116,6 +124,7 @@ impl<'p> Driver<'p> {
             Some(servers) => servers.expect_ready(),
             None => {}
         }
+        self.operator.begin_recovery();
         self.settle()?;
         let (begun, before) = (self.now(), self.writers.len().max(1));
         let limit = self.plan.recovery_time();
@@ -124,6 +133,14 @@ impl<'p> Driver<'p> {
             if self.now() - begun > limit {
                 let silent: Vec<NodeId> =
                     nodes.iter().copied().filter(|node| !writers.contains(node)).collect();
+                // Only a leader may accept writes, and that may be another node now.
+                if writers.is_empty() || before == nodes.len() {
+                    let stuck = silent.iter().copied().filter(|node| self.writers.contains(node));
+                    let stuck = stuck.collect();
+                    let key = self.operator.fresh_key();
+                    let write = self.writes(&nodes, &[key])[0];
+                    self.operator.confirm_outage(stuck, write)?;
+                }
                 let (silent, limit) = (self.names(&silent).join(", "), show_duration(limit));
                 return Err(Stop::Failed(format!(
                     "no write succeeded through {silent} for {limit}, although no fault was active; {}",
@@ -214,6 +231,19 @@ impl<'p> Driver<'p> {
         self.replies()
     }
 
+    /// Whether one of these requests succeeds without waiting for a timeout. The others are left to themselves.
+    pub(super) fn succeeds_soon(&mut self, requests: Vec<Request>) -> Result<bool, Stop> {
+        self.send(requests)?;
+        let until = self.now() + self.plan.expiry;
+        while self.in_flight > 0 && self.now() < until {
+            self.wait(until)?;
+        }
+        if std::mem::take(&mut self.in_flight) > 0 {
+            self.abandoned_before = self.now();
+        }
+        Ok(std::mem::take(&mut self.replies).iter().any(Reply::is_ok))
+    }
+
     /// Sends each request as soon as fewer than `width` are in flight.
     pub(super) fn ask_overlapping(
         &mut self,
@@ -288,8 +318,10 @@ impl<'p> Driver<'p> {
             self.longest_failure = self.longest_failure.max(reply.took);
             self.last_error = reply.error;
         }
-        self.in_flight -= 1;
-        self.replies.push(reply);
+        if reply.begun >= self.abandoned_before {
+            self.in_flight -= 1;
+            self.replies.push(reply);
+        }
         Ok(())
     }
 }

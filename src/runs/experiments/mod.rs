@@ -1,27 +1,31 @@
 //! Measures the quorums of a store by choosing which replicas are reachable. It uses only what clients see.
 //!
-//! `plan` says what is declared and which experiments are possible. `sizes` and `properties` carry them out through the `driver`.
+//! The `catalogue` names the experiments, and `plan` says what is declared and which are possible. `sizes`, `overlap` and
+//! `properties` carry them out through the `driver`.
 //! A probe is judged by what they have `observed`, and a run by its history, like any other.
 
+mod catalogue;
 mod disjoint;
 mod driver;
 mod faults;
 mod observed;
 mod operator;
+mod overlap;
 mod plan;
 mod properties;
 mod sizes;
 
+pub use self::catalogue::Experiment;
+pub(crate) use self::driver::INTERRUPTED;
 pub(crate) use self::observed::MeasuredQuorums;
-pub use self::observed::{Observation, Probed, Property, QuorumSize};
+pub use self::observed::{Failure, Observation, Probed, Property, QuorumSize};
 pub(crate) use self::operator::{Operator, Reply, Request};
 pub use self::plan::Plan;
 pub(crate) use self::plan::strict_quorums;
-pub use self::properties::Experiment;
 pub use disjoint::with_disjoint_quorums;
 
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::world::{LiveError, WorldError};
+use quorate_harness::support::sort::StableSort as _;
 use quorate_knowledge::workloads::{Experiments, RunSpec};
 
 use self::driver::{Driver, Stop};
@@ -39,6 +43,30 @@ pub(crate) struct Remarks {
     pub(crate) quorums: Option<MeasuredQuorums>,
 }
 
+impl Remarks {
+    fn of(mut probed: Probed, is_complete: bool) -> Self {
+        // The history decides. If its check agrees with an experiment, the violation outranks this gap.
+        let violated = probed.violated(true).next();
+        let mut failure = violated.map(|(experiment, _)| {
+            format!(
+                "the experiment `{}` saw that {}, but the history does not prove that",
+                experiment.name(),
+                experiment.flaw()
+            )
+        });
+        if probed.is_chosen {
+            let unfinished =
+                (!is_complete).then(|| "the experiment did not end in time".to_owned());
+            failure = failure.or(unfinished).or(probed.all_gaps().next());
+        }
+        // The other runs of a campaign do not have these experiments either, and would not mention them.
+        probed.properties.retain(|own| !matches!(own.observation, Observation::Skipped(_)));
+        // Until one series has gone down to the last node, the sizes are only upper bounds.
+        let quorums = probed.quorums().filter(|_| probed.is_measured);
+        Self { failure, not_tested: probed.not_tested(), quorums }
+    }
+}
+
 /// Carries out the experiments of a run, and ends their faults.
 pub(crate) fn in_run(
     workload: &RunSpec,
@@ -49,19 +77,12 @@ pub(crate) fn in_run(
     let driver = &mut Driver::new(&plan, operator, &|_| {});
     let ended =
         match experiments {
-            Experiments::Probe => {
+            Experiments::Probe | Experiments::Only(_) => {
                 driver.deadline = workload.clients.time_limit;
                 let mut probed = plan.unmeasured();
                 let ended = series(driver, &mut probed);
                 probed.limits = plan.limits(driver.longest_failure);
-                // The other runs of a campaign do not have these experiments either, and would not mention them.
-                probed
-                    .properties
-                    .retain(|property| !matches!(property.observation, Observation::Skipped(_)));
-                remarks.not_tested = probed.not_tested();
-                // Until one series has gone down to the last node, the sizes are only upper bounds.
-                let is_measured = probed.unmeasured.len() < plan.absences.len();
-                remarks.quorums = probed.quorums().filter(|_| is_measured);
+                remarks = Remarks::of(probed, ended.is_ok());
                 ended
             }
             Experiments::DisjointQuorums => disjoint::build(driver, workload).map(|is_shown| {
@@ -80,74 +101,63 @@ pub(crate) fn in_run(
     Ok(remarks)
 }
 
-pub(crate) fn only_clocks(
-    plan: &Plan,
-    operator: &mut dyn Operator,
-    watch: Watch<'_>,
-) -> anyhow::Result<Observation> {
-    let driver = &mut Driver::new(plan, operator, watch);
-    driver.begin(Experiment::Clocks.property())?;
-    Ok(properties::clocks(driver)?)
-}
-
+/// Carries out the experiments of a plan on one cluster.
 pub(crate) fn measure_all(plan: &Plan, operator: &mut dyn Operator, watch: Watch<'_>) -> Probed {
     let driver = &mut Driver::new(plan, operator, watch);
     let mut probed = driver.plan.unmeasured();
     let mut ended = series(driver, &mut probed);
-    if driver.plan.workload.target.is_existing() {
+    // A cluster that does not recover is a finding, unless it has lost its memory.
+    let has_killed = plan.experiments().contains(&Experiment::StoppedReplicas);
+    if plan.workload.target.is_existing() || plan.workload.is_real() && !has_killed {
         ended = ended.and_then(|()| driver.begin("the recovery of the cluster"));
     }
-    if let Err(Stop::Run(RunError::World(WorldError::Live(LiveError::Node {
-        node, problem, ..
-    })))) = &ended
-        && !plan.workload.target.is_existing()
-    {
-        probed.crash = Some(format!("node {node} {problem}"));
-        ended = Err(Stop::Failed(format!(
-            "node {node} {problem}, which ended the probe; see log/{node}.log"
-        )));
-    }
-    probed.gaps.extend(
-        driver.unwritten_value().into_iter().chain(ended.err().map(|stop| stop.to_string())),
-    );
+    probed.gaps.extend(driver.unwritten_value());
+    probed.gaps.extend(ended.err().map(|stop| stop.to_string()));
     probed.limits = driver.plan.limits(driver.longest_failure);
     probed.limits.extend(std::mem::take(&mut driver.unserved));
     probed
 }
 
-/// If it can, it only kills nodes at the end, since a store that keeps its data in memory may not come back.
 fn series(driver: &mut Driver<'_>, probed: &mut Probed) -> Result<(), Stop> {
-    let plan = driver.plan;
-    let (first, later) = plan.absences.split_at(plan.absences.len().min(1));
-    first.iter().try_for_each(|absence| sizes::measure(driver, *absence, probed))?;
-    let majority = probed.nodes / 2 + 1;
-    let sizes = [&probed.reads, &probed.writes]
-        .map(|size| size.measured().or(size.sufficient).unwrap_or(majority));
-    for Property { experiment, observation, .. } in &mut probed.properties {
-        if *observation != Observation::NotReached || plan.needs_own_cluster(*experiment) {
-            continue;
-        }
-        if plan.fails_on_missing_keys()
-            && (*experiment == Experiment::Delete
-                || *experiment == Experiment::PowerCut && plan.is_in_run)
-        {
-            *observation =
-                Observation::Skipped("the store answers a missing key with an error".to_owned());
-            continue;
-        }
-        driver.begin(experiment.property())?;
-        *observation = experiment.run(driver, sizes)?;
-        let needs_partition =
-            experiment.faults().iter().any(|(kind, _)| **kind == FaultKind::PARTITION)
-                && sizes != [probed.nodes; 2];
-        if *observation == Observation::Held
-            && needs_partition
-            && plan.workload.target.is_existing()
-            && !driver.faults.do_partitions_work
-        {
-            *observation =
-                Observation::Unanswered("no partition was seen to take effect".to_owned());
+    let mut experiments = driver.plan.experiments();
+    experiments.stable_sort_by_key(|experiment| experiment.turn());
+    // Without pauses, only kills can measure the sizes that the others need.
+    if !driver.plan.can_pause {
+        experiments.stable_sort_by_key(|experiment| !experiment.counts_replicas());
+    }
+    for experiment in experiments {
+        if let Some(absence) = experiment.absence() {
+            driver.begin(absence.title())?;
+            sizes::measure(driver, absence, probed)?;
+        } else {
+            let observation = observe(driver, experiment)?;
+            probed.observe(experiment, observation);
         }
     }
-    later.iter().try_for_each(|absence| sizes::measure(driver, *absence, probed))
+    Ok(())
+}
+
+fn observe(driver: &mut Driver<'_>, experiment: Experiment) -> Result<Observation, Stop> {
+    let plan = driver.plan;
+    let reads_missing_keys = match experiment {
+        Experiment::Delete | Experiment::FirstWrite | Experiment::AbsentKey => true,
+        // The final reads of a run would wait for the keys that it has lost.
+        Experiment::PowerCut => plan.is_in_run,
+        _ => false,
+    };
+    if reads_missing_keys && plan.fails_on_missing_keys() {
+        return Ok(Observation::Skipped(
+            "the store answers a missing key with an error".to_owned(),
+        ));
+    }
+    driver.begin(experiment.property())?;
+    let observation = experiment.observe(driver)?;
+    let needs_partition =
+        experiment.faults().iter().any(|(kind, _)| **kind == FaultKind::PARTITION)
+            && driver.sizes != Some([driver.nodes.len(); 2]);
+    let is_unconfirmed = plan.workload.target.is_existing() && !driver.faults.do_partitions_work;
+    if observation == Observation::Held && needs_partition && is_unconfirmed {
+        return Ok(Observation::Unanswered("no partition was seen to take effect".to_owned()));
+    }
+    Ok(observation)
 }

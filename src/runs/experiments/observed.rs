@@ -1,10 +1,11 @@
 //! What a probe has measured, beside what is declared.
 
+use quorate_harness::support::text::without_numbers;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::counted;
 use serde::Serialize;
 
-use super::properties::Experiment;
+use super::catalogue::Experiment;
 use super::sizes::Absence;
 
 /// The result of a probe.
@@ -27,6 +28,21 @@ pub struct Probed {
     pub properties: Vec<Property>,
     /// How a node has failed by itself, as a clause.
     pub(crate) crash: Option<String>,
+    /// What has gone wrong in the cluster of an experiment, besides what the experiment has looked for.
+    pub failures: Vec<Failure>,
+    /// What the nodes have logged or done that fails nothing, as clauses.
+    pub(crate) noticed: Vec<String>,
+    /// For each experiment that has failed, a file with which `quorate regress` repeats it.
+    pub regression_tests: Vec<String>,
+    /// Whether the sizes of the quorums were to be measured.
+    #[serde(skip)]
+    pub counts_replicas: bool,
+    /// Whether one series of faults has gone down to the last node.
+    #[serde(skip)]
+    pub(super) is_measured: bool,
+    /// Whether the user has chosen the experiments.
+    #[serde(skip)]
+    pub(crate) is_chosen: bool,
     /// What prevents a pass, besides the measurements.
     pub(crate) gaps: Vec<String>,
     /// What lies beyond the waits of the clients.
@@ -40,6 +56,20 @@ pub struct Probed {
     /// Whether the store is a server of the user with neither a leader nor the table `server.quorums`.
     #[serde(skip)]
     pub(super) lacks_quorums: bool,
+}
+
+/// A node that has failed, or a finding in the history of an experiment.
+#[derive(Debug, Clone, Serialize)]
+pub struct Failure {
+    /// `None` if the experiments have shared a cluster.
+    pub experiment: Option<Experiment>,
+    /// Its name as in a campaign, such as `node-failure`.
+    pub finding: String,
+    /// What has happened, as a clause.
+    pub what: String,
+    /// The evidence in sentences, and then in lines that must not be wrapped.
+    pub story: Vec<String>,
+    pub lines: String,
 }
 
 /// The number of replicas that one kind of operation needs.
@@ -111,6 +141,12 @@ impl Probed {
     }
 }
 
+impl Success {
+    fn size(&self) -> usize {
+        self.nodes.len()
+    }
+}
+
 impl QuorumSize {
     pub fn measured(&self) -> Option<usize> {
         self.fewest.as_ref().map(|success| success.nodes.len())
@@ -148,6 +184,65 @@ impl QuorumSize {
 }
 
 impl Probed {
+    /// Adds what an experiment has shown on a cluster of its own.
+    pub(crate) fn absorb(&mut self, experiment: Experiment, other: Self) {
+        self.reads.fewest = self
+            .reads
+            .fewest
+            .take()
+            .into_iter()
+            .chain(other.reads.fewest)
+            .min_by_key(Success::size);
+        self.writes.fewest = self
+            .writes
+            .fewest
+            .take()
+            .into_iter()
+            .chain(other.writes.fewest)
+            .min_by_key(Success::size);
+        if other.unmeasured.is_empty() {
+            self.unmeasured.retain(|absence| absence.experiment() != experiment);
+        }
+        for property in other.properties {
+            self.observe(experiment, property.observation);
+        }
+        self.crash = self.crash.take().or(other.crash);
+        for failure in other.failures {
+            if self.failures.iter().all(|own| own.finding != failure.finding) {
+                self.failures.push(failure);
+            }
+        }
+        let lists = [&mut self.gaps, &mut self.limits, &mut self.noticed];
+        for (own, lines) in lists.into_iter().zip([other.gaps, other.limits, other.noticed]) {
+            for line in lines {
+                if own.iter().all(|known| without_numbers(known) != without_numbers(&line)) {
+                    own.push(line);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn observe(&mut self, experiment: Experiment, observation: Observation) {
+        if let Some(own) = self.properties.iter_mut().find(|own| own.experiment == experiment) {
+            own.observation = observation;
+        }
+    }
+
+    /// The experiments that contradict what is declared, that of the headline first.
+    pub fn failed_experiments(&self) -> Vec<Experiment> {
+        let sizes = self.sizes().into_iter().filter_map(|(_, size)| size.contradiction());
+        let failed = (sizes.map(|(success, _)| success.others.experiment()))
+            .chain(self.violated(true).map(|(experiment, _)| experiment))
+            .chain(self.failures.iter().filter_map(|failure| failure.experiment));
+        let mut all = Vec::new();
+        for experiment in failed {
+            if !all.contains(&experiment) {
+                all.push(experiment);
+            }
+        }
+        all
+    }
+
     pub fn sizes(&self) -> [(&'static str, &QuorumSize); 2] {
         [("read", &self.reads), ("write", &self.writes)]
     }
@@ -166,14 +261,16 @@ impl Probed {
     }
 
     pub(crate) fn all_gaps(&self) -> impl Iterator<Item = String> {
-        let of_sizes = self.sizes().into_iter().filter_map(|(operation, size)| size.gap(operation));
-        let of_properties =
-            self.properties.iter().filter_map(|property| match &property.observation {
-                Observation::Unanswered(why) if property.is_declared => {
-                    Some(format!("{why}, so it is open whether {}", property.experiment.property()))
-                }
-                _ => None,
-            });
+        let sizes = self.sizes().into_iter().filter(|_| self.counts_replicas);
+        let of_sizes = sizes.filter_map(|(operation, size)| size.gap(operation));
+        let of_properties = self.properties.iter().filter_map(|property| {
+            let why = match &property.observation {
+                Observation::Unanswered(why) if property.is_declared || self.is_chosen => why,
+                Observation::Skipped(why) if self.is_chosen => why,
+                _ => return None,
+            };
+            Some(format!("{why}, so it is open whether {}", property.experiment.property()))
+        });
         self.gaps.iter().cloned().chain(of_sizes).chain(of_properties)
     }
 
@@ -194,9 +291,14 @@ impl Probed {
     }
 
     pub(crate) fn not_tested(&self) -> Vec<String> {
+        let has_failed =
+            |experiment| self.failures.iter().any(|failure| failure.experiment == Some(experiment));
         let untested = self.properties.iter().filter_map(|property| {
             let why = match &property.observation {
                 Observation::Skipped(why) | Observation::Unanswered(why) => why,
+                // Its failure says what has become of it.
+                Observation::NotReached if has_failed(property.experiment) => return None,
+                Observation::NotReached if self.crash.is_some() => "a node failed before its end",
                 Observation::NotReached => "the probe ended early",
                 Observation::Held | Observation::Violated(_) => return None,
             };
@@ -214,7 +316,7 @@ impl Probed {
             .chain(self.violated(false))
             .any(|(experiment, _)| experiment == Experiment::Clocks);
         let versions = if has_timestamps { "versions = \"timestamps\"\n" } else { "" };
-        (self.lacks_quorums && self.gaps.is_empty())
+        (self.lacks_quorums && !self.is_chosen && self.gaps.is_empty() && self.failures.is_empty())
             .then(|| format!("[server.quorums]\nr = {r}\nw = {w}\n{versions}"))
     }
 }

@@ -3,7 +3,7 @@
 use quorate_checker::EventKind;
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::{Change, Fault};
-use quorate_harness::protocol::{Key, NodeId, Value};
+use quorate_harness::protocol::{Key, NodeId, NodeSet, Value};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::servers::Servers;
 
@@ -26,6 +26,7 @@ pub(crate) struct Reply {
     pub(crate) value: Option<Value>,
     /// What the store has said, if that is an error.
     pub(crate) error: Option<&'static str>,
+    pub(crate) begun: Nanos,
     pub(crate) took: Nanos,
 }
 
@@ -43,6 +44,10 @@ pub(crate) trait Operator {
     fn try_send(&mut self, request: Request) -> Result<bool, RunError>;
     /// Waits for a reply or a free client, until this time at most.
     fn wait(&mut self, until: Nanos) -> Result<Option<Reply>, RunError>;
+    /// All faults have ended, and clients now wait for the nodes.
+    fn begin_recovery(&mut self);
+    /// These nodes have not accepted such a write since then. The run notes that if it is their fault.
+    fn confirm_outage(&mut self, nodes: NodeSet, write: Request) -> Result<(), RunError>;
     /// Begins or ends a fault. False if that changed nothing.
     fn apply(&mut self, fault: &Fault) -> Result<bool, RunError>;
     /// Ends one fault and begins another, with one change that leads from the first to the second.

@@ -6,16 +6,17 @@ use quorate_harness::nemesis::{Directions, FaultKind, FaultSchedule, Targets};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Protocol;
 use quorate_harness::runbook::Runbook;
+use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
+use quorate_harness::support::wording::or_list;
 use quorate_knowledge::databases::live::RealCluster;
 use quorate_knowledge::databases::settings::DatabaseConfig;
 use quorate_knowledge::explain::Options;
-use quorate_knowledge::workloads::{DurabilityPromise, Experiments, RunSpec, Target};
+use quorate_knowledge::workloads::{DurabilityPromise, Expectation, Experiments, RunSpec, Target};
 use quorate_nodes::live::{LONG_TIMEOUT, can_skew_clocks, missing_for_own_disks};
 
+use super::catalogue::Experiment;
 use super::observed::{Observation, Probed, Property, QuorumSize};
-use super::properties::{Experiment, SKEW};
-use super::sizes::Absence;
 
 /// The number of keys in a round of operations. With more nodes than replicas, only some keys are on the nodes that run.
 const KEYS: u32 = 8;
@@ -27,6 +28,8 @@ const TIMEOUT_MAX: Nanos = 3600 * SECOND;
 const TIMEOUT_MIN: Nanos = MILLISECOND / 1000;
 /// A simulated cluster gets at most so many timeouts to recover. Its timers are as short as the timeout, so this bounds the work.
 const RECOVERY_TIMEOUTS_MAX: u64 = 100;
+/// The time limit of a saved experiment, as a multiple of the time for which it repeats a refused operation.
+const RETRIES_PER_EXPERIMENT_MAX: u64 = 25;
 
 /// A probe that is about to begin.
 #[derive(Debug, Clone)]
@@ -39,12 +42,16 @@ pub struct Plan {
     pub(super) settling: Nanos,
     /// The time after which a lost message is rarely sent again, and a program has noticed that its clock was set.
     pub(super) expiry: Nanos,
-    /// The ways in which it may take replicas away.
-    pub(super) absences: Vec<Absence>,
+    pub(super) can_pause: bool,
     /// Whether it is a part of a run, which has only one cluster.
     pub(super) is_in_run: bool,
+    /// The cluster without any fault.
+    cluster: RunSpec,
     sizes: [QuorumSize; 2],
+    /// Its experiments. Those that it cannot have are skipped already.
     properties: Vec<Property>,
+    /// Whether the user has chosen them, so that each has to be carried out.
+    is_chosen: bool,
 }
 
 impl Plan {
@@ -54,6 +61,16 @@ impl Plan {
         workload: &RunSpec,
         timeout: Option<Nanos>,
         keeps_faults: bool,
+    ) -> Result<Self, String> {
+        Self::with_experiments(workload, timeout, keeps_faults, &[])
+    }
+
+    /// The same with only these experiments, if there are any.
+    pub fn with_experiments(
+        workload: &RunSpec,
+        timeout: Option<Nanos>,
+        keeps_faults: bool,
+        chosen: &[Experiment],
     ) -> Result<Self, String> {
         workload.need_registers("a probe").map_err(|error| error.to_string())?;
         if workload.runbook().and_then(Runbook::first_factor).is_some() {
@@ -76,20 +93,32 @@ impl Plan {
             ));
         }
         // The result names the timeout that was used.
-        let mut plan = Self::of(workload, timeout.min(TIMEOUT_MAX), allowed, false);
-        // The first requests would fail the whole probe for a broken delete. Its experiment tries it instead.
-        if let Some(real) = plan.workload.target.real_mut() {
-            real.spec_mut().clients.has_deletes = false;
-        }
-        if plan.absences.is_empty() {
+        let plan = Self::of(workload, timeout.min(TIMEOUT_MAX), allowed, false, chosen);
+        if chosen.is_empty() && !plan.experiments().into_iter().any(Experiment::counts_replicas) {
             return Err("a probe counts replicas by pausing or killing them, down to the last; expected pause or kill in --nemesis".to_owned());
+        }
+        for Property { experiment, observation, .. } in &plan.properties {
+            if let (Observation::Skipped(why), true) = (observation, plan.is_chosen) {
+                let others = Self::of(workload, timeout.min(TIMEOUT_MAX), allowed, false, &[]);
+                let names: Vec<&str> =
+                    others.experiments().into_iter().map(Experiment::name).collect();
+                return Err(format!(
+                    "the experiment `{}` is impossible here, since {why}; expected {}",
+                    experiment.name(),
+                    or_list(&names)
+                ));
+            }
         }
         Ok(plan)
     }
 
-    /// The experiments that the faults and the operations of a run allow.
+    /// The experiments that the faults and the operations of a run allow, or the one that it names.
     pub(crate) fn in_run(workload: &RunSpec) -> Self {
-        Self::of(workload, workload.sim.timeout, Some(&workload.nemesis), true)
+        let chosen = match workload.lifecycle.experiments {
+            Some(Experiments::Only(name)) => Experiment::named(name),
+            _ => None,
+        };
+        Self::of(workload, workload.sim.timeout, Some(&workload.nemesis), true, chosen.as_slice())
     }
 
     fn of(
@@ -97,6 +126,7 @@ impl Plan {
         timeout: Nanos,
         allowed: Option<&[FaultSchedule]>,
         is_in_run: bool,
+        chosen: &[Experiment],
     ) -> Self {
         let mut workload = without_load(given);
         let settings = settings_of(&workload);
@@ -114,40 +144,109 @@ impl Plan {
         let allows = |(kind, value)| {
             allowed.is_none_or(|all| all.iter().any(|fault| covers(fault, kind, value, is_in_run)))
         };
-        let other = if workload.keeps_siblings() { Experiment::Ties } else { Experiment::Siblings };
-        let planned = |experiment: Experiment| {
-            let mut property = experiment.planned(&workload);
-            let is_allowed = experiment.faults().iter().copied().all(allows)
-                && (experiment != Experiment::Delete || !is_in_run || given.has_deletes());
-            if !is_allowed && property.observation == Observation::NotReached {
-                property.observation = Observation::Skipped(
-                    "that needs other faults or operations than were chosen".to_owned(),
-                );
-            }
-            property
-        };
-        let properties = Experiment::ALL
-            .into_iter()
-            .filter(|experiment| *experiment != other)
-            .map(planned)
-            .collect();
-        let absences = [Absence::Silent, Absence::Stopped]
-            .into_iter()
-            .filter(|absence| allows((absence.fault(), 0)))
-            .collect();
         let sizes =
             settings.and_then(|settings| declared_sizes(&workload, &settings)).unwrap_or_default();
-        let mut plan =
-            Self { workload, retry_time, settling, expiry, absences, is_in_run, sizes, properties };
-        for Property { experiment, observation, .. } in &plan.properties {
-            if *observation == Observation::NotReached && !plan.needs_own_cluster(*experiment) {
-                experiment.add_to(&mut plan.workload);
+        let mut plan = Self {
+            workload: workload.clone(),
+            retry_time,
+            settling,
+            expiry,
+            can_pause: allows((&FaultKind::PAUSE, 0)),
+            is_in_run,
+            cluster: workload,
+            sizes,
+            properties: Vec::new(),
+            is_chosen: !chosen.is_empty(),
+        };
+        for experiment in Experiment::ALL {
+            let pointless = plan.why_pointless(experiment);
+            let is_wanted =
+                if plan.is_chosen { chosen.contains(&experiment) } else { pointless.is_none() };
+            if !is_wanted {
+                continue;
             }
+            let mut property = experiment.planned(&plan.cluster);
+            let is_allowed = experiment.faults().iter().copied().all(allows)
+                && (experiment != Experiment::Delete || !is_in_run || given.has_deletes());
+            let lacking = "that needs other faults or operations than were chosen";
+            if let Some(why) = pointless.or((!is_allowed).then_some(lacking))
+                && property.observation == Observation::NotReached
+            {
+                property.observation = Observation::Skipped(why.to_owned());
+            }
+            plan.properties.push(property);
         }
-        for absence in &plan.absences {
-            add_fault(&mut plan.workload, absence.fault(), 0);
+        plan.workload = plan.prepared_for(&plan.experiments());
+        plan
+    }
+
+    /// Why an experiment has nothing to ask of this kind of store. Nobody would miss it in a result.
+    fn why_pointless(&self, experiment: Experiment) -> Option<&'static str> {
+        match experiment {
+            Experiment::Ties if self.cluster.keeps_siblings() => Some("the store keeps siblings"),
+            Experiment::Siblings if !self.cluster.keeps_siblings() => {
+                Some("the store keeps no siblings")
+            }
+            Experiment::AbsentKey if self.declared_reads().is_none_or(|size| size < 2) => {
+                Some("the settings declare no read quorum of several replicas")
+            }
+            _ => None,
+        }
+    }
+
+    /// The cluster with the faults and the operations of some experiments.
+    fn prepared_for(&self, experiments: &[Experiment]) -> RunSpec {
+        let mut workload = self.cluster.clone();
+        for experiment in experiments {
+            experiment.add_to(&mut workload);
+        }
+        if self.can_pause && experiments.iter().any(|experiment| experiment.needs_sizes()) {
+            add_fault(&mut workload, &FaultKind::PAUSE, 0);
+        }
+        // The first requests would fail the whole probe for a broken delete. Its experiment tries it instead.
+        if let Some(real) = workload.target.real_mut().filter(|_| !self.is_in_run) {
+            real.spec_mut().clients.has_deletes = false;
+        }
+        workload
+    }
+
+    /// Those that it is going to carry out, the cheapest first.
+    pub fn experiments(&self) -> Vec<Experiment> {
+        let planned =
+            self.properties.iter().filter(|own| own.observation == Observation::NotReached);
+        let mut all: Vec<Experiment> = planned.map(|property| property.experiment).collect();
+        all.stable_sort();
+        all
+    }
+
+    /// The plan for a cluster that has only one of these experiments. Its workload repeats the experiment in a run.
+    pub(crate) fn alone(&self, experiment: Experiment) -> Self {
+        let mut plan = Self { workload: self.prepared_for(&[experiment]), ..self.clone() };
+        plan.properties.retain(|property| property.experiment == experiment);
+        let workload = &mut plan.workload;
+        workload.about = format!("Tests whether {}.", experiment.property());
+        workload.lifecycle.experiments = Some(Experiments::Only(experiment.name()));
+        if !self.is_in_run {
+            workload.expect = Expectation::Promise;
+            workload.clients.time_limit = RETRIES_PER_EXPERIMENT_MAX * self.retry_time;
+        }
+        // libfaketime keeps some programs from starting, such as those that sleep in Python 3.11.
+        if experiment == Experiment::Clocks && workload.own_server().is_some() {
+            workload.live.start_timeout =
+                workload.live.start_timeout.min(self.retry_time.max(LONG_TIMEOUT));
         }
         plan
+    }
+
+    /// The number of replicas that a read has to ask, if the settings declare one.
+    pub(super) fn declared_reads(&self) -> Option<usize> {
+        self.sizes[0].declared.filter(|_| !self.has_untested_members())
+    }
+
+    /// The numbers of nodes with which reads and writes should succeed.
+    pub(super) fn usual_sizes(&self) -> [usize; 2] {
+        let majority = usize::from(self.cluster.config.n) / 2 + 1;
+        self.sizes.each_ref().map(|size| size.sufficient.unwrap_or(majority))
     }
 
     /// That of the workload, with the settings that tell it from the others of a list.
@@ -180,7 +279,7 @@ impl Plan {
 
     /// Whether a fault can come between two rounds of a write. Commands for a cluster that already runs take too long.
     pub(super) fn can_interrupt_writes(&self) -> bool {
-        self.absences.contains(&Absence::Silent)
+        self.can_pause
             && !self.workload.target.is_existing()
             && !self.workload.real().is_some_and(RealCluster::has_leader)
     }
@@ -188,49 +287,24 @@ impl Plan {
     /// What it is going to do to the nodes, in sentences.
     pub fn steps(&self) -> Vec<String> {
         let time = show_duration(self.retry_time + self.workload.sim.timeout);
-        let of_sizes = self.absences.iter().map(|absence| {
-            let verb = if *absence == Absence::Silent { "Pause" } else { "Kill" };
-            format!("{verb} one node after the other, until only one is left. Each step lasts up to {time}.")
-        });
-        let is_planned = |experiment| {
-            self.properties
-                .iter()
-                .any(|it| it.experiment == experiment && it.observation == Observation::NotReached)
-        };
-        let others = [
-            (
-                Experiment::Overwrite,
-                "Cut all links but those within one smallest quorum, for several such quorums. Also cut all links.",
-            ),
-            (
-                Experiment::Lease,
-                "Pause the leader and cut it off, if there is one, until another node has taken over.",
-            ),
-        ];
-        of_sizes
-            .chain(
-                others
-                    .into_iter()
-                    .filter(|(experiment, _)| is_planned(*experiment))
-                    .map(|(_, text)| text.to_owned()),
+        let count = |verb| {
+            format!(
+                "{verb} one node after the other, until only one is left. Each step lasts up to {time}."
             )
-            .collect()
-    }
-
-    /// libfaketime breaks some programs, such as those that sleep in Python 3.11. Their errors would hide other flaws.
-    pub(crate) fn needs_own_cluster(&self, experiment: Experiment) -> bool {
-        experiment == Experiment::Clocks && self.workload.is_real() && !self.is_in_run
-    }
-
-    /// The plan for that cluster.
-    pub(crate) fn with_skew(&self) -> Self {
-        let mut workload = without_load(&self.workload);
-        Experiment::Clocks.add_to(&mut workload);
-        if workload.own_server().is_some() {
-            workload.live.start_timeout =
-                workload.live.start_timeout.min(self.retry_time.max(LONG_TIMEOUT));
-        }
-        Self { workload, ..self.clone() }
+        };
+        let planned = self.experiments();
+        let has = |experiment| planned.contains(&experiment);
+        let needs_sizes = planned.iter().any(|experiment| experiment.needs_sizes());
+        let pauses = has(Experiment::SilentReplicas)
+            || has(Experiment::AbsentKey)
+            || needs_sizes && self.can_pause;
+        let steps = [
+            (pauses, count("Pause")),
+            (has(Experiment::StoppedReplicas), count("Kill")),
+            (needs_sizes, "Cut all links but those within one smallest quorum, for several such quorums. Also cut all links.".to_owned()),
+            (has(Experiment::Lease), "Pause the leader and cut it off, if there is one, until another node has taken over.".to_owned()),
+        ];
+        steps.into_iter().filter(|(is_taken, _)| *is_taken).map(|(_, text)| text).collect()
     }
 
     /// What lies beyond the probe, given the longest time for which an operation has waited in vain.
@@ -259,7 +333,9 @@ impl Plan {
     }
 
     /// The result before any experiment.
-    pub(super) fn unmeasured(&self) -> Probed {
+    pub(crate) fn unmeasured(&self) -> Probed {
+        let (of_sizes, properties): (Vec<_>, Vec<_>) =
+            self.properties.iter().cloned().partition(|own| own.experiment.counts_replicas());
         let (workload, [reads, writes]) = (
             &self.workload,
             if self.has_untested_members() { Default::default() } else { self.sizes.clone() },
@@ -272,9 +348,15 @@ impl Plan {
             stored: String::new(),
             reads,
             writes,
-            properties: self.properties.clone(),
+            properties,
+            counts_replicas: self.experiments().into_iter().any(Experiment::counts_replicas),
+            is_measured: false,
+            is_chosen: self.is_chosen,
+            failures: Vec::new(),
+            noticed: Vec::new(),
+            regression_tests: Vec::new(),
             gaps: Vec::new(),
-            unmeasured: vec![Absence::Silent, Absence::Stopped],
+            unmeasured: of_sizes.iter().filter_map(|own| own.experiment.absence()).collect(),
             limits: Vec::new(),
             cluster: String::new(),
             notes: Vec::new(),
@@ -316,10 +398,13 @@ fn covers(fault: &FaultSchedule, kind: &FaultKind, value: u64, is_in_run: bool) 
 }
 
 fn add_fault(workload: &mut RunSpec, kind: &'static FaultKind, value: u64) {
-    if !workload.has_fault(kind) {
+    if let Some(fault) = workload.nemesis.iter_mut().find(|fault| fault.kind == kind) {
+        fault.value = fault.value.max(value);
+    } else {
+        let usual = Targets::of(kind.usual, false, false);
         workload.nemesis.push(FaultSchedule {
             kind,
-            targets: Targets::of(kind.usual, false, false),
+            targets: if *kind == FaultKind::CRASH { vec![Targets::All] } else { usual },
             value,
             interval: workload.sim.timeout,
             duration: workload.sim.timeout,
@@ -368,9 +453,14 @@ impl Experiment {
                         .modelled_config()
                         .is_none_or(|config| config.protocol != Protocol::Siblings)
             }
-            Self::Siblings | Self::Overwrite | Self::Delete | Self::Lease | Self::Clocks => {
-                is_current
-            }
+            Self::Siblings
+            | Self::Overwrite
+            | Self::FirstWrite
+            | Self::Delete
+            | Self::Lease
+            | Self::Clocks => is_current,
+            // They are held against the declared sizes.
+            Self::AbsentKey | Self::SilentReplicas | Self::StoppedReplicas => true,
             Self::WriteBack => condition == Condition::Linearizable,
             Self::PowerCut => {
                 is_current
@@ -382,19 +472,8 @@ impl Experiment {
         Property { experiment: self, is_declared, observation }
     }
 
-    /// Each with the value of its setting.
-    pub(super) fn faults(self) -> &'static [(&'static FaultKind, u64)] {
-        match self {
-            Self::Ties | Self::Siblings => &[],
-            Self::Overwrite | Self::Delete | Self::WriteBack => &[(&FaultKind::PARTITION, 0)],
-            Self::Lease => &[(&FaultKind::PARTITION, 0), (&FaultKind::PAUSE, 0)],
-            Self::Clocks => &[(&FaultKind::CLOCK_SKEW, SKEW)],
-            Self::PowerCut => &[(&FaultKind::CRASH, 1)],
-        }
-    }
-
     /// Gives a workload the faults and operations of this experiment.
-    fn add_to(self, workload: &mut RunSpec) {
+    pub(crate) fn add_to(self, workload: &mut RunSpec) {
         for &(kind, value) in self.faults() {
             add_fault(workload, kind, value);
         }

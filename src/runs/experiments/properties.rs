@@ -1,103 +1,73 @@
 //! The experiments that each test one property of a store, on fresh keys.
 
 use quorate_checker::EventKind;
-use quorate_harness::client::Action;
 use quorate_harness::nemesis::{Change, FaultKind};
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::time::{Nanos, SECOND, show_duration};
-use serde::Serialize;
+use quorate_harness::support::time::show_duration;
 
+use super::catalogue::{Experiment, SKEW};
 use super::driver::{ByKey, Driver, Stop, by_key, keys_of, reads, reads_through_each};
 use super::observed::{Observation, as_set};
+use super::overlap::{self, Update};
 use super::{Reply, Request};
 use crate::siblings::{Current, Verdict};
 
-/// How far the fast clock is ahead. The two writes that it misorders must take less.
-pub(super) const SKEW: Nanos = 10 * SECOND;
-/// The number of sets of nodes through which a write is looked for.
-const READ_SETS_MAX: usize = 4;
+/// How often an experiment is tried if only a race shows its flaw.
+const ATTEMPTS: usize = 4;
 
-type Observed = Result<Observation, Stop>;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Experiment {
-    Ties,
-    Siblings,
-    Overwrite,
-    Delete,
-    WriteBack,
-    Lease,
-    Clocks,
-    PowerCut,
-}
+pub(super) type Observed = Result<Observation, Stop>;
 
 impl Experiment {
-    /// In the order in which they run. A store may keep the time of a fast clock, so no key is overwritten after `Clocks`.
-    pub(super) const ALL: [Self; 8] = [
-        Self::Siblings,
-        Self::Ties,
-        Self::Overwrite,
-        Self::Delete,
-        Self::WriteBack,
-        Self::Lease,
-        Self::Clocks,
-        Self::PowerCut,
-    ];
-
-    /// What it tests.
-    pub fn property(self) -> &'static str {
+    /// Tests its property. The sizes of the quorums are no such property.
+    pub(super) fn observe(self, driver: &mut Driver<'_>) -> Observed {
         match self {
-            Self::Ties => "concurrent writes have one winner",
-            Self::Siblings => "concurrent writes become siblings",
-            Self::Overwrite => "a read finds the last write",
-            Self::Delete => "a deleted value stays deleted",
-            Self::WriteBack => "a value that was read stays",
-            Self::Lease => "an old leader serves no stale read",
-            Self::Clocks => "the later write wins despite clocks",
-            Self::PowerCut => "a write survives a power cut",
-        }
-    }
-
-    /// What it has shown if the property is violated.
-    pub(crate) fn flaw(self) -> &'static str {
-        match self {
-            Self::Ties => "reads disagree after concurrent writes",
-            Self::Siblings => "reads return the wrong siblings",
-            Self::Overwrite => "a read misses an acknowledged write",
-            Self::Delete => "a deleted value comes back",
-            Self::WriteBack => "reads do not write back",
-            Self::Lease => "an old leader serves stale reads",
-            Self::Clocks => "clocks order the writes",
-            Self::PowerCut => "a power cut loses acknowledged writes",
-        }
-    }
-
-    /// `sizes` are the numbers of nodes that a read and a write were seen to need.
-    pub(super) fn run(self, driver: &mut Driver<'_>, sizes: [usize; 2]) -> Observed {
-        match self {
-            Self::Ties => ties(driver),
+            Self::Ties => repeated(driver, ATTEMPTS, &|driver, _| ties(driver)),
             Self::Siblings => siblings(driver),
-            Self::Overwrite => overlap(driver, sizes, false),
-            Self::Delete => delete(driver, sizes),
-            Self::WriteBack => write_back(driver, sizes),
-            Self::Lease => lease(driver),
+            Self::Overwrite => overlap::after(driver, Update::Overwrite),
+            Self::FirstWrite => overlap::after(driver, Update::FirstWrite),
+            Self::Delete => overlap::delete(driver),
+            Self::WriteBack => overlap::write_back(driver),
+            Self::AbsentKey => absent_key(driver),
+            Self::Lease => repeated(driver, ATTEMPTS, &lease),
             Self::Clocks => clocks(driver),
-            Self::PowerCut => power_cut(driver),
+            // The second cut meets the files that a node has written during its restart.
+            Self::PowerCut => repeated(driver, 2, &|driver, _| power_cut(driver)),
+            Self::SilentReplicas | Self::StoppedReplicas => Ok(Observation::NotReached),
         }
     }
 }
 
-fn skipped(why: &str) -> Observation {
+/// Repeats an attempt, which gets its number, for as long as the property holds. A cluster that already runs has only one.
+fn repeated(
+    driver: &mut Driver<'_>,
+    attempts: usize,
+    attempt: &dyn Fn(&mut Driver<'_>, usize) -> Observed,
+) -> Observed {
+    let first = attempt(driver, 0)?;
+    if first != Observation::Held || driver.plan.workload.target.is_existing() {
+        return Ok(first);
+    }
+    for number in 1..attempts {
+        driver.recover()?;
+        match attempt(driver, number)? {
+            Observation::Held => {}
+            Observation::Skipped(_) => break,
+            other => return Ok(other),
+        }
+    }
+    Ok(Observation::Held)
+}
+
+pub(super) fn skipped(why: &str) -> Observation {
     Observation::Skipped(why.to_owned())
 }
 
-fn unanswered(driver: &Driver<'_>, what: &str, nodes: &[NodeId]) -> Observation {
+pub(super) fn unanswered(driver: &Driver<'_>, what: &str, nodes: &[NodeId]) -> Observation {
     Observation::Unanswered(failure(driver, what, nodes))
 }
 
 /// A clause about operations that all failed.
-fn failure(driver: &Driver<'_>, what: &str, nodes: &[NodeId]) -> String {
+pub(super) fn failure(driver: &Driver<'_>, what: &str, nodes: &[NodeId]) -> String {
     let error = driver
         .last_error
         .map(|error| format!(" (the last got `{error:.120}`)"))
@@ -106,9 +76,10 @@ fn failure(driver: &Driver<'_>, what: &str, nodes: &[NodeId]) -> String {
 }
 
 /// Whether a read has returned the value in `old`, or none at all, instead of what has replaced it.
-fn is_stale(read: &Reply, old: &ByKey, new: &ByKey) -> bool {
+pub(super) fn is_stale(read: &Reply, old: &ByKey, new: &ByKey) -> bool {
     let key = &read.request.key;
-    read.value != new[key].value && (read.value.is_none() || read.value == old[key].value)
+    let is_old = old.get(key).is_some_and(|old| read.value == old.value);
+    read.value != new[key].value && (read.value.is_none() || is_old)
 }
 
 /// Writes each key through all nodes at once, and then reads it through each.
@@ -193,7 +164,7 @@ fn siblings(driver: &mut Driver<'_>) -> Observed {
         driver.operator.siblings().is_some_and(|siblings| siblings.has_several_values);
     Ok(match driver.operator.siblings().map(|siblings| siblings.check(Current::Always)) {
         Some(Verdict::Violated(flaw)) => {
-            Observation::Violated(flaw.story(&driver.plan.workload.node_names))
+            Observation::Violated(flaw.story(&driver.plan.workload.node_names).join(" "))
         }
         _ => first_failure.unwrap_or_else(|| {
             if has_several && !keys.is_empty() {
@@ -205,161 +176,29 @@ fn siblings(driver: &mut Driver<'_>) -> Observed {
     })
 }
 
-/// The user's request for a delete may be wrong, so it must first work without faults.
-fn delete(driver: &mut Driver<'_>, sizes: [usize; 2]) -> Observed {
-    let (workload, nodes) = (&driver.plan.workload, driver.writers.clone());
-    if !driver.plan.is_in_run
-        && (workload.own_server().is_some() || workload.client_program().is_some())
-    {
-        let keys = driver.written_keys()?;
-        let deletes = |_: &mut Driver<'_>| {
-            keys.values().map(|write| Request { action: Action::DELETE, ..write.request }).collect()
-        };
-        let deleted = by_key(driver.insist(deletes)?);
-        if deleted.is_empty() {
-            return Ok(unanswered(driver, "delete", &nodes));
-        }
-        let until = driver.now() + driver.plan.retry_time;
-        while !driver
-            .ask(reads_through_each(&nodes, &deleted))?
-            .iter()
-            .any(|read| read.is_ok() && read.value.is_none())
-        {
-            if driver.now() >= until {
-                return Ok(Observation::Unanswered("acknowledged deletes had no effect even without faults (the request or the store is wrong)".to_owned()));
-            }
-            driver.settle()?;
-        }
-    }
-    overlap(driver, sizes, true)
-}
-
-/// Overwrites or deletes keys through one smallest set of nodes, and then reads them only through other smallest sets.
-fn overlap(driver: &mut Driver<'_>, [r, w]: [usize; 2], deletes: bool) -> Observed {
+/// Reads keys that nobody has written, while one node less runs than a read has to ask.
+fn absent_key(driver: &mut Driver<'_>) -> Observed {
+    let Some(declared @ 2..) = driver.plan.declared_reads() else {
+        return Ok(skipped("the settings let a single replica answer a read"));
+    };
     let nodes = driver.nodes.clone();
-    let (writers, what) = (&nodes[..w], if deletes { "delete" } else { "write" });
-    let mut sets = Vec::new();
-    for readers in read_sets(&nodes, r, writers) {
-        sets.push((readers, driver.written_keys()?));
-    }
-    driver.connect_only(writers)?;
-    let keys: Vec<_> = sets.iter().flat_map(|(_, old)| keys_of(old)).collect();
-    let changed = by_key(driver.insist(|driver| {
-        let mut writes = driver.writes(writers, &keys);
-        writes.iter_mut().filter(|_| deletes).for_each(|write| write.action = Action::DELETE);
-        writes
-    })?);
-    driver.sleep(driver.plan.expiry)?;
-    let mut observation = unanswered(driver, what, writers);
-    for (readers, old) in sets {
-        let new = by_key(old.keys().filter_map(|key| changed.get(key).copied()));
-        if new.is_empty() {
-            continue;
-        }
-        driver.connect_only(&readers)?;
-        let replies = driver.insist(|_| reads(&readers, &new))?;
-        if let Some(read) = replies.iter().find(|read| is_stale(read, &old, &new)) {
-            let [writers, readers] =
-                [writers, &readers[..]].map(|nodes| as_set(&driver.names(nodes)));
-            return Ok(Observation::Violated(format!(
-                "A {what} of key {} was acknowledged by {writers}. A later read through {readers} missed it.",
-                read.request.key
-            )));
-        }
-        if replies.is_empty() && driver.plan.workload.real().is_some_and(|real| !real.has_leader())
-        {
-            driver.unserved.insert(format!(
-                "one read quorum, since {}; a longer --timeout may help",
-                failure(driver, "read", &readers)
-            ));
-        }
-        if !replies.is_empty() {
-            observation = Observation::Held;
-        } else if observation != Observation::Held {
-            observation = unanswered(driver, "read", &readers);
-        }
-    }
-    Ok(observation)
-}
-
-/// Sets of `size` neighbours, those with the fewest writers first. The last one begins with the first node, which may be
-/// the only one that serves reads.
-fn read_sets(nodes: &[NodeId], size: usize, writers: &[NodeId]) -> Vec<Vec<NodeId>> {
-    let from = |first| nodes.iter().cycle().skip(first).take(size).copied().collect::<Vec<_>>();
-    let shared = |first| from(first).iter().filter(|node| writers.contains(node)).count();
-    let mut firsts: Vec<usize> = (1..nodes.len()).filter(|_| size < nodes.len()).collect();
-    firsts.sort_unstable_by_key(|first| (shared(*first), *first));
-    firsts.into_iter().take(READ_SETS_MAX - 1).chain([0]).map(from).collect()
-}
-
-/// Leaves a write on one replica, reads it there, and then reads without that replica.
-fn write_back(driver: &mut Driver<'_>, [r, w]: [usize; 2]) -> Observed {
-    let nodes = driver.nodes.clone();
-    if w == 1 {
-        return Ok(skipped("that test needs writes that wait for several replicas"));
-    }
-    if r == nodes.len() {
-        return Ok(skipped("a read needs every node"));
-    }
-    let (lone, first, second) = (&nodes[..1], &nodes[..r], &nodes[nodes.len() - r..]);
-    let old = driver.written_keys()?;
-    let keys = keys_of(&old);
-    let (early, late) =
-        keys.split_at(if driver.plan.can_interrupt_writes() { keys.len() / 2 } else { 0 });
-    if !early.is_empty() {
-        let writes = driver.writes(lone, early);
-        cut_after_first_round(driver, writes)?;
-    }
-    driver.connect_only(lone)?;
-    let writes = driver.writes(lone, late);
-    let partial = by_key(
-        driver
-            .ask(writes)?
-            .into_iter()
-            .filter(|write| !write.is_ok() || late.contains(&write.request.key)),
-    );
-    driver.sleep(driver.plan.expiry)?;
-    driver.connect_only(first)?;
-    let replies = driver.insist(|_| reads(lone, &old))?;
-    if replies.is_empty() {
-        return Ok(Observation::Skipped(failure(driver, "read", first)));
-    }
-    let seen = by_key(replies.into_iter().filter(|read| {
-        partial.get(&read.request.key).is_some_and(|write| write.value == read.value)
-    }));
-    if seen.is_empty() {
-        return Ok(skipped("no read returned a write that had missed its quorum"));
-    }
-    driver.connect_only(second)?;
-    let replies = driver.insist(|_| reads(second, &seen))?;
-    Ok(match replies.iter().find(|read| is_stale(read, &old, &seen)) {
-        Some(read) => {
-            let [lone, first, second] =
-                [lone, first, second].map(|nodes| as_set(&driver.names(nodes)));
-            Observation::Violated(format!(
-                "A write of key {} only reached {lone}. A read through {first} returned it, but a later read through {second} did not.",
-                read.request.key
-            ))
-        }
-        None if replies.is_empty() => unanswered(driver, "read", second),
-        None => Observation::Held,
-    })
-}
-
-/// Lets writes through the first node have one round trip to the others. A store that asks a quorum for the latest version
-/// then only stores them there. The questions wait in the buffers of paused nodes, until the links are cut in one direction.
-fn cut_after_first_round(driver: &mut Driver<'_>, writes: Vec<Request>) -> Result<(), Stop> {
-    let (lone, others) = (driver.nodes[0], driver.nodes[1..].to_vec());
-    driver.inject(&FaultKind::PAUSE, Change::Pause(others.clone()))?;
-    driver.send(writes)?;
-    driver.sleep(driver.plan.settling / 4)?;
-    driver.cut_only(others.iter().map(|other| (lone, *other)).collect())?;
-    driver.end_faults()?;
-    driver.settle()
+    let (running, paused) = nodes.split_at(declared - 1);
+    driver.inject(&FaultKind::PAUSE, Change::Pause(paused.to_vec()))?;
+    driver.settle()?;
+    let keys = driver.fresh_keys().into_iter().zip(running.iter().cycle());
+    let replies = driver.ask(keys.map(|(key, node)| Request::read(*node, key)).collect())?;
+    Ok(replies.into_iter().find(Reply::is_ok).map_or(Observation::Held, |read| {
+        Observation::Violated(format!(
+            "A read through {} found no key {}, while all nodes but {} were paused. It could have missed a first write.",
+            driver.name(read.request.node),
+            read.request.key,
+            as_set(&driver.names(running))
+        ))
+    }))
 }
 
 /// Pauses the leader, writes through its successor, and resumes it, cut off, with reads waiting.
-fn lease(driver: &mut Driver<'_>) -> Observed {
+fn lease(driver: &mut Driver<'_>, attempt: usize) -> Observed {
     let Some(leader) = driver.leader() else { return Ok(skipped("no leader is known")) };
     let others: Vec<NodeId> = driver.nodes.iter().copied().filter(|node| *node != leader).collect();
     let old = driver.written_keys()?;
@@ -372,6 +211,11 @@ fn lease(driver: &mut Driver<'_>) -> Observed {
     driver.send(reads(&[leader], &new))?;
     driver.sleep(driver.plan.settling / 2)?;
     driver.end_faults()?;
+    // The race is over soon. The first attempt has shown what the leader does after its timeouts.
+    if attempt > 0 {
+        driver.sleep(driver.plan.expiry / 2)?;
+        driver.heal()?;
+    }
     let stale =
         driver.replies()?.into_iter().find(|read| read.is_ok() && is_stale(read, &old, &new));
     Ok(stale.map_or(Observation::Held, |read| {
@@ -383,7 +227,7 @@ fn lease(driver: &mut Driver<'_>) -> Observed {
 }
 
 /// Writes through a fast clock, and then through a right one.
-pub(super) fn clocks(driver: &mut Driver<'_>) -> Observed {
+fn clocks(driver: &mut Driver<'_>) -> Observed {
     let [fast, right, ..] = driver.writers[..] else {
         return Ok(skipped("only one node accepts writes"));
     };

@@ -6,6 +6,7 @@ use quorate_harness::protocol::NodeId;
 use serde::Serialize;
 
 use super::Reply;
+use super::catalogue::Experiment;
 use super::driver::{ByKey, Driver, Stop, reads};
 use super::observed::{Probed, Success};
 
@@ -20,10 +21,10 @@ pub(super) enum Absence {
 }
 
 impl Absence {
-    pub(super) fn fault(self) -> &'static FaultKind {
+    pub(super) fn experiment(self) -> Experiment {
         match self {
-            Self::Silent => &FaultKind::PAUSE,
-            Self::Stopped => &FaultKind::CRASH,
+            Self::Silent => Experiment::SilentReplicas,
+            Self::Stopped => Experiment::StoppedReplicas,
         }
     }
 
@@ -42,7 +43,6 @@ pub(super) fn measure(
     absence: Absence,
     probed: &mut Probed,
 ) -> Result<(), Stop> {
-    driver.begin(absence.title())?;
     let (keys, mut running) = (driver.written_keys()?, driver.nodes.clone());
     while let Some(&last) = running.last() {
         let replies = first_successes(driver, &running, &keys)?;
@@ -69,7 +69,55 @@ pub(super) fn measure(
         driver.settle()?;
     }
     probed.unmeasured.retain(|other| *other != absence);
+    probed.is_measured = true;
+    let [r, w] = driver.plan.usual_sizes();
+    driver.sizes =
+        Some([probed.reads.measured().unwrap_or(r), probed.writes.measured().unwrap_or(w)]);
     Ok(())
+}
+
+/// The numbers of nodes that a read and a write need, for an experiment that builds smallest quorums. If they have not been
+/// measured on this cluster, it looks briefly whether fewer suffice than usual. Afterwards, the cluster has no fault.
+pub(super) fn needed(driver: &mut Driver<'_>) -> Result<[usize; 2], Stop> {
+    if let Some(sizes) = driver.sizes {
+        return Ok(sizes);
+    }
+    let usual = driver.plan.usual_sizes();
+    if !driver.plan.can_pause {
+        return Ok(usual);
+    }
+    let (keys, mut running) = (driver.written_keys()?, driver.nodes.clone());
+    let mut sizes = [running.len(); 2];
+    while let [_, .., last] = running[..] {
+        let is_open = sizes.map(|size| size == running.len());
+        if is_open == [false; 2] {
+            break;
+        }
+        running.pop();
+        driver.inject(&FaultKind::PAUSE, Change::Pause(vec![last]))?;
+        driver.settle()?;
+        for (kind, size) in sizes.iter_mut().enumerate().filter(|(kind, _)| is_open[*kind]) {
+            let round = |driver: &mut Driver<'_>| {
+                if kind == 0 {
+                    return reads(&running, &keys);
+                }
+                let fresh = driver.fresh_keys();
+                driver.writes(&running, &fresh)
+            };
+            let has_succeeded = if running.len() >= usual[kind] {
+                !driver.insist(round)?.is_empty()
+            } else {
+                let requests = round(driver);
+                driver.succeeds_soon(requests)?
+            };
+            if has_succeeded {
+                *size = running.len();
+            }
+        }
+    }
+    driver.recover()?;
+    driver.sizes = Some(sizes);
+    Ok(sizes)
 }
 
 /// A read and a write that have succeeded through these nodes, if any did before the cluster had time to adapt.

@@ -3,12 +3,13 @@
 use quorate_checker::{Explanation, Gap};
 use quorate_harness::support::escape;
 use quorate_harness::support::time::show_duration;
+use quorate_harness::support::wording::{list, sentence};
 use quorate_knowledge::workloads::RunSpec;
 
 use super::{corruption, quorums};
 use crate::run::Run;
 use crate::siblings::{Mistake, Verdict};
-use crate::timing::Hang;
+use crate::timing::{Hang, LastingOutage};
 
 /// The names of the findings.
 pub(crate) const DEFECTS: [&str; 9] = [
@@ -26,6 +27,8 @@ const MISSING_SIBLING: &str = "missing-sibling";
 const REPLACED_SIBLING: &str = "replaced-sibling";
 const UNWRITTEN_SIBLING: &str = "unwritten-sibling";
 const HANG: &str = "hang";
+/// Finding: after the last fault some client could not complete any operation.
+pub const UNAVAILABLE: &str = "unavailable";
 
 #[derive(Debug, Clone)]
 pub(crate) struct Defect {
@@ -52,6 +55,7 @@ pub(super) fn found(workload: &RunSpec, run: &Run) -> Vec<Defect> {
     all.extend(quorums::too_few_replicas(workload, run));
     all.extend(of_siblings(workload, run).or_else(|| quorums::disagreeing_reads(workload, run)));
     all.extend(run.timing.service.store.hang.map(|hang| of_hang(workload, hang)));
+    all.extend(of_outage(workload, run));
     all
 }
 
@@ -78,7 +82,7 @@ fn of_siblings(workload: &RunSpec, run: &Run) -> Option<Defect> {
         Mistake::Missing(_) => MISSING_SIBLING,
         Mistake::Replaced(..) => REPLACED_SIBLING,
     };
-    Some(Defect::new(finding, flaw.clause().to_owned(), vec![flaw.story(&workload.node_names)]))
+    Some(Defect::new(finding, flaw.clause().to_owned(), flaw.story(&workload.node_names)))
 }
 
 fn of_hang(workload: &RunSpec, Hang { node, operation, waited, error }: Hang) -> Defect {
@@ -100,4 +104,22 @@ fn of_hang(workload: &RunSpec, Hang { node, operation, waited, error }: Hang) ->
         format!("{function}s through {node} hang, although no fault was injected"),
         story,
     )
+}
+
+fn of_outage(workload: &RunSpec, run: &Run) -> Option<Defect> {
+    let store = &run.timing.service.store;
+    let LastingOutage { nodes, function, waited, error } = store.lasting_outage?;
+    let names: Vec<&str> =
+        nodes.iter().map(|node| &*workload.node_names[usize::from(node)]).collect();
+    let (names, waited) = (list(&names), show_duration(waited));
+    let mut story = vec![format!(
+        "All nodes ran, and the machine had time for them. The last {function} got `{}`.",
+        escape::line(error)
+    )];
+    story.extend(store.repeated_errors.iter().map(|clause| sentence(clause)));
+    story.push(
+        "If the store may take longer to recover, raise `restart_timeout` in [clients].".to_owned(),
+    );
+    let clause = format!("{names} served no {function} for {waited} after all faults had ended");
+    Some(Defect::new(UNAVAILABLE, clause, story))
 }

@@ -62,6 +62,7 @@ pub use checked_files::{CheckedFiles, assess_recorded, has_open_end};
 pub(crate) use corruption::{DIVERGED, REPORTED, STUCK};
 pub use data_centres::InDataCentre;
 pub(crate) use defects::DEFECTS;
+pub use defects::UNAVAILABLE;
 pub use downtime::{FaultCost, Outage};
 pub use durability::DurabilityResult;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};

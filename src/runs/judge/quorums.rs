@@ -1,6 +1,6 @@
 //! Holds a run against its declared quorums, and names the replicas in a counterexample.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::{CitedCall, KeyHistory, Op, Outcome};
 use quorate_harness::client::Action;
@@ -101,10 +101,27 @@ pub(super) fn disagreeing_reads(workload: &RunSpec, run: &Run) -> Option<Defect>
     let [here, there] = reads.map(|read| {
         run.asked.node(read).map_or("a node", |node| &workload.node_names[usize::from(node)])
     });
+    // A replica that has lost its data, or has stamped it with a wrong clock, disagrees for a reason of its own.
+    let other_causes: BTreeSet<&str> = (run.faults.iter().map(|window| window.kind))
+        .filter(|kind| kind.changes_state)
+        .map(|kind| kind.name)
+        .collect();
+    let cause = if other_causes.is_empty() {
+        "With R + W > N, each of these reads has met both writes. So the store has no fixed order for their versions.".to_owned()
+    } else {
+        format!(
+            "With R + W > N, each of these reads should have met both writes. Either the store has no fixed order for their versions, or a fault ({}) has changed what a replica held.",
+            Vec::from_iter(other_causes).join(", ")
+        )
+    };
     let story = vec![
-        format!("The writes of {one} and {other} to key {key} were concurrent, and both were acknowledged."),
-        format!("After the last acknowledged write, a read through {here} returned {one}, and a read through {there} returned {other}."),
-        "With R + W > N, each of these reads has met both writes. So the store has no fixed order for their versions.".to_owned(),
+        format!(
+            "The writes of {one} and {other} to key {key} were concurrent, and both were acknowledged."
+        ),
+        format!(
+            "After the last acknowledged write, a read through {here} returned {one}, and a read through {there} returned {other}."
+        ),
+        cause,
     ];
     Some(Defect::new(
         DISAGREEING_READS,

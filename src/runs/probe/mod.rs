@@ -1,58 +1,130 @@
-//! `quorate probe`: starts a cluster for the experiments alone, and judges each of them by its own guarantee.
+//! `quorate probe`: starts clusters for the experiments alone, and judges each of them by its own guarantee.
 
+mod cluster;
 mod verdict;
 
-use anyhow::{Context as _, Result};
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use anyhow::Result;
 use quorate_harness::protocol::Configuration;
 use quorate_harness::simulator::{Detail, Simulation};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::world::WorldKind;
-use quorate_nodes::live::RunPaths;
+use quorate_knowledge::workloads::Target;
+use quorate_nodes::live::{LOGS, MERGED_LOG, RunPaths};
 
-use crate::experiments::{Operator, Watch, measure_all, only_clocks};
+use crate::campaigns::torture::live::can_run_in_parallel;
+use crate::experiments::{INTERRUPTED, Watch, measure_all};
 use crate::judge::Headline;
 use crate::record::Recorder;
-use crate::run::{operate, start_world};
-use crate::store::{RunDir, workload_file};
+use crate::run::operate;
+use crate::store::{RunDir, replace, workload_file};
+use crate::support::{extra, side_by_side};
 
-pub use crate::experiments::{Experiment, Observation, Plan, Probed, Property, QuorumSize};
+pub use crate::experiments::{
+    Experiment, Failure, Observation, Plan, Probed, Property, QuorumSize,
+};
 
 /// The same probe of a simulated cluster always has the same history.
 pub const SEED: Seed = Seed(1);
+/// The folder with a test for each experiment that has failed.
+pub const REGRESSIONS: &str = "regressions";
 
 impl Plan {
-    /// Starts the cluster, and probes it. The history and the logs of the nodes go to `dir`.
+    /// Probes the cluster. The histories and the logs of the nodes go to `dir`. If Quorate starts the servers, each experiment
+    /// has a cluster of its own, and up to `jobs` of them run at once.
     pub fn run(
         &self,
         kind: WorldKind,
-        dir: &RunDir,
-        paths: &RunPaths,
+        (dir, paths): (&RunDir, &RunPaths),
+        jobs: usize,
         watch: Watch<'_>,
     ) -> Result<Probed> {
-        let mut probed = self.on_cluster(kind, dir, paths, watch, Self::measure)?;
+        let mut probed = if matches!(self.workload.target, Target::Installed(_)) {
+            self.on_own_clusters(kind, (dir, paths), jobs, watch)?
+        } else {
+            self.on_cluster(kind, (dir, paths), watch, &|| {})?
+        };
         probed.stored = dir.path().display().to_string();
-        let clocks = probed
-            .properties
-            .iter_mut()
-            .find(|property| self.needs_own_cluster(property.experiment));
-        if let Some(clocks) = clocks.filter(|clocks| {
-            clocks.observation == Observation::NotReached && probed.gaps.is_empty()
-        }) {
-            let dir = RunDir::create_at(&dir.file("clocks"));
-            match dir.and_then(|dir| self.with_skew().test_clocks(kind, &dir, paths, watch)) {
-                Ok(observation) => clocks.observation = observation,
-                Err(_) if paths.cancel.is_requested() => probed.gaps.push("interrupted".to_owned()),
-                Err(error) => {
-                    clocks.observation =
-                        Observation::Skipped(format!("with libfaketime, {}", error.root_cause()));
+        if !self.workload.target.is_existing() {
+            extra::attempt("writing", || self.save_regression_tests(dir, &mut probed));
+        }
+        Ok(self.described(probed))
+    }
+
+    fn on_own_clusters(
+        &self,
+        kind: WorldKind,
+        (dir, paths): (&RunDir, &RunPaths),
+        jobs: usize,
+        watch: Watch<'_>,
+    ) -> Result<Probed> {
+        let run = |experiment: &Experiment, on_start: &dyn Fn()| {
+            let own = RunDir::create_at(&dir.file(experiment.name()))?;
+            let own_paths = RunPaths::new(paths.program.clone(), own.path().to_owned());
+            let own_paths = RunPaths { cancel: paths.cancel, ..own_paths };
+            self.alone(*experiment).on_cluster(kind, (&own, &own_paths), &|_| {}, on_start)
+        };
+        let experiments = self.experiments();
+        let jobs = if can_run_in_parallel(&self.workload) { jobs } else { 1 };
+        let results = side_by_side::start_each(&experiments, jobs, &run, &|running| {
+            let names: Vec<&str> = running.iter().map(|experiment| experiment.name()).collect();
+            watch(&names.join(", "));
+            !paths.cancel.is_requested()
+        });
+        let (mut probed, mut has_started) = (self.unmeasured(), false);
+        for (experiment, result) in experiments.iter().copied().zip(results) {
+            match result {
+                // libfaketime breaks some programs, such as those that sleep in Python 3.11.
+                Some(Ok(Probed { crash: Some(why), .. })) if experiment == Experiment::Clocks => {
+                    probed.observe(
+                        experiment,
+                        Observation::Skipped(format!("with libfaketime, {why}")),
+                    );
                 }
+                Some(Ok(own)) => {
+                    probed.absorb(experiment, own);
+                    has_started = true;
+                }
+                Some(Err(error))
+                    if experiment == Experiment::Clocks
+                        && has_started
+                        && !paths.cancel.is_requested() =>
+                {
+                    let why = format!("with libfaketime, {}", error.root_cause());
+                    probed.observe(experiment, Observation::Skipped(why));
+                }
+                Some(Err(error)) if !has_started => return Err(error),
+                Some(Err(error)) if !paths.cancel.is_requested() => probed.gaps.push(format!(
+                    "the cluster for `{}` did not start: {}",
+                    experiment.name(),
+                    error.root_cause()
+                )),
+                _ if probed.gaps.iter().any(|gap| gap == INTERRUPTED) => {}
+                _ => probed.gaps.push(INTERRUPTED.to_owned()),
             }
+        }
+        if let Some(shown) = probed.failed_experiments().first().or(experiments.first()) {
+            link_to(dir, *shown);
         }
         Ok(probed)
     }
 
-    fn measure(&self, operator: &mut dyn Operator, watch: Watch<'_>) -> Probed {
-        let mut probed = measure_all(self, operator, watch);
+    fn save_regression_tests(&self, dir: &RunDir, probed: &mut Probed) -> Result<()> {
+        for experiment in probed.failed_experiments() {
+            let file = dir.file(REGRESSIONS).join(format!("{}.toml", experiment.name()));
+            fs::create_dir_all(dir.file(REGRESSIONS))?;
+            let text = workload_file::text(&self.alone(experiment).workload, Some(SEED));
+            replace(&file, |out| out.write_all(text.as_bytes()))?;
+            probed.regression_tests.push(file.display().to_string());
+        }
+        Ok(())
+    }
+
+    /// Adds what a reader needs besides the measurements.
+    fn described(&self, mut probed: Probed) -> Probed {
         let (workload, config) = (&self.workload, self.workload.modelled_config());
         probed.cluster = match (workload.plain_store(), workload.real()) {
             (Some(store), _) if !workload.has_own_name() => store.to_string(),
@@ -80,64 +152,26 @@ impl Plan {
         probed
     }
 
-    fn test_clocks(
-        &self,
-        kind: WorldKind,
-        dir: &RunDir,
-        paths: &RunPaths,
-        watch: Watch<'_>,
-    ) -> Result<Observation> {
-        let paths = RunPaths {
-            cancel: paths.cancel,
-            ..RunPaths::new(paths.program.clone(), dir.path().to_owned())
-        };
-        self.on_cluster(kind, dir, &paths, watch, only_clocks)?
-    }
-
-    /// Starts a cluster for some work, and stops it afterwards.
-    fn on_cluster<T>(
-        &self,
-        kind: WorldKind,
-        dir: &RunDir,
-        paths: &RunPaths,
-        watch: Watch<'_>,
-        work: fn(&Self, &mut dyn Operator, Watch<'_>) -> T,
-    ) -> Result<T> {
-        let workload = &self.workload;
-        dir.replace("workload.toml", |out| {
-            out.write_all(workload_file::text(workload, None).as_bytes())
-        })?;
-        let mut history = dir.history()?;
-        let mut world = match kind {
-            WorldKind::Sim => Box::new(self.simulation(SEED)),
-            _ => start_world(paths, kind, workload, SEED)
-                .with_context(|| format!("the logs are in {}", dir.path().display()))?,
-        };
-        let (recorder, goes_on) =
-            (Recorder::new(Some(&mut history)), || !paths.cancel.is_requested());
-        let result = operate(&mut *world, recorder, workload, &goes_on, |operator| {
-            work(self, operator, watch)
-        });
-        if let Err(error) = history.finish() {
-            tracing::warn!("cannot write the history: {error}");
-        }
-        Ok(result)
-    }
-
     /// Probes a simulated cluster, and stores nothing.
     pub fn simulate(&self, seed: Seed) -> Probed {
-        operate(
-            &mut self.simulation(seed),
-            Recorder::new(None),
-            &self.workload,
-            &|| true,
-            |operator| self.measure(operator, &|_| {}),
-        )
+        let (world, recorder) = (&mut self.simulation(seed), Recorder::new(None));
+        let (probed, _) = operate(world, recorder, &self.workload, &|| true, |operator| {
+            measure_all(self, operator, &|_| {})
+        });
+        self.described(probed)
     }
 
     fn simulation(&self, seed: Seed) -> Simulation {
         let workload = &self.workload;
         let (config, clients) = (workload.config.clone(), workload.clients.count);
         Simulation::detailed(config, &workload.sim, seed, Detail::History, clients)
+    }
+}
+
+/// Lets the folder of a probe have the files of one experiment, as it has if all share a cluster.
+fn link_to(dir: &RunDir, experiment: Experiment) {
+    for name in ["workload.toml", "history.jsonl", MERGED_LOG, LOGS] {
+        // The folder of the experiment has them anyway.
+        let _ = symlink(Path::new(experiment.name()).join(name), dir.file(name));
     }
 }

@@ -1,10 +1,10 @@
 //! Whether what a probe has measured contradicts what is declared.
 
 use quorate_checker::{Assessment, Conclusion, Gap};
-use quorate_harness::support::wording::counted;
+use quorate_harness::support::wording::{capitalised, counted, list};
 use quorate_knowledge::workloads::Caveats;
 
-use super::Probed;
+use super::{Observation, Probed};
 use crate::judge::Headline;
 
 impl Probed {
@@ -28,24 +28,32 @@ impl Probed {
                 false,
             );
         }
-        if let Some(crash) = &self.crash {
-            return Headline::violated(format!("{}: {crash}", self.accusation), false);
+        if let Some(failure) = self.failures.first() {
+            return Headline::violated(format!("{}: {}", self.accusation, failure.what), false);
         }
         let mut assessment = Assessment::default().with(self.all_gaps().map(Gap::Untested));
         assessment.add_keys(1, 0);
-        match (assessment.conclusion(), self.reads.measured(), self.writes.measured()) {
-            (Conclusion::Pass(pass), Some(r), Some(w)) => {
-                let mut text = format!(
+        let Conclusion::Pass(pass) = assessment.conclusion() else {
+            return Headline::inconclusive(self.all_gaps().next().unwrap_or_default());
+        };
+        let held: Vec<&str> = (self.properties.iter())
+            .filter(|property| property.observation == Observation::Held)
+            .map(|property| property.experiment.property())
+            .collect();
+        let mut text = match self.reads.measured().zip(self.writes.measured()) {
+            Some((r, w)) => {
+                format!(
                     "Reads need {} and writes {w}, which fits the settings",
                     counted(r as u64, "replica")
-                );
-                if let Some((experiment, _)) = self.violated(false).next() {
-                    text += &format!(". They allow that {}", experiment.flaw());
-                }
-                Headline::passed(pass, text)
+                )
             }
-            _ => Headline::inconclusive(self.all_gaps().next().unwrap_or_default()),
+            None if held.is_empty() => "The store follows its settings".to_owned(),
+            None => format!("{}, which fits the settings", capitalised(&list(&held))),
+        };
+        if let Some((experiment, _)) = self.violated(false).next() {
+            text += &format!(". They allow that {}", experiment.flaw());
         }
+        Headline::passed(pass, text)
     }
 
     /// The headline for several settings, of which there were `planned` ones: that of the worst.
@@ -76,10 +84,12 @@ impl Probed {
     pub fn caveats(&self) -> Caveats {
         let races = "races, and the load and faults of the workload; `quorate torture` tests those"
             .to_owned();
+        let others = self.is_chosen.then(|| "the experiments that were not chosen".to_owned());
         let failures =
             self.gaps.iter().filter(|_| self.headline().exit_code() == 1).cloned().collect();
         Caveats {
-            not_tested: [self.not_tested(), vec![races]].concat(),
+            found: self.noticed.clone(),
+            not_tested: [self.not_tested(), Vec::from_iter(others), vec![races]].concat(),
             failures,
             ..Caveats::default()
         }

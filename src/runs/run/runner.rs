@@ -30,6 +30,7 @@ mod supervision;
 mod versions;
 mod written_once;
 
+pub(super) use ending::break_off;
 pub use ending::{FinalReads, Recovery};
 pub use load::LostWrites;
 pub(crate) use load::{
@@ -132,6 +133,12 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         ending::end(self, watch).map(|(run, _)| run)
     }
 
+    /// Lets a node that fails only stop the run, so that its history can still be judged. In a cluster that already runs,
+    /// such an error is about the fault commands of the user.
+    pub(super) fn outlast_nodes(&mut self) {
+        self.supervision.outlasts_nodes = !self.workload.target.is_existing();
+    }
+
     /// Begins the faults and operations that are due, and waits once. Returns until when it would have waited; `None`
     /// if the generator is done.
     fn advance(&mut self, watch: Watch<'_>) -> Result<Option<Nanos>, RunError> {
@@ -227,7 +234,7 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
             let kind = self.complete(at, &completion)?;
             return Ok(Some((completion, kind)));
         }
-        self.world.failure().map_or(Ok(None), |failure| Err(failure.into()))
+        self.check_world().map(|()| None)
     }
 
     /// Sends the next request of an operation that takes several. Returns its completion if there is none.

@@ -13,10 +13,12 @@
 //! that were acknowledged before it began, if quorums overlap. And of two values that a read has returned together, neither
 //! replaces the other.
 
+mod story;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::EventKind;
-use quorate_harness::client::{Action, Operation, corrupt_text};
+use quorate_harness::client::{Action, Operation};
 use quorate_harness::protocol::{Key, NodeId, Value};
 
 /// An operation that has ended. `call` and `ret` are positions in the history.
@@ -63,6 +65,8 @@ pub(crate) enum Mistake {
 pub(crate) struct Flaw {
     pub(crate) mistake: Mistake,
     read: Completed,
+    /// The writes that matter, first that of the value in the mistake.
+    writes: Vec<Completed>,
 }
 
 #[derive(Debug, Clone)]
@@ -145,7 +149,8 @@ impl Register {
     }
 
     fn check(&self, current: Current, has_contexts: bool) -> Verdict {
-        let flaw = |mistake, read: &Completed| Flaw { mistake, read: read.clone() };
+        let flaw =
+            |mistake, read: &Completed| Flaw { mistake, read: read.clone(), writes: Vec::new() };
         for read in &self.reads {
             let is_unwritten =
                 |value: &&Value| self.writer(**value).is_none_or(|write| write.call > read.ret);
@@ -184,10 +189,24 @@ impl Register {
         match flaws.next() {
             None => Verdict::Holds,
             Some(first) if current == Current::Always || flaws.count() + 1 == reads.len() => {
-                Verdict::Violated(first)
+                let replacer = match first.mistake {
+                    Mistake::Replaced(value, _) => replacers.get(&value).copied(),
+                    _ => None,
+                };
+                Verdict::Violated(Flaw { writes: self.writes_behind(&first, replacer), ..first })
             }
             Some(_) => Verdict::Unsettled,
         }
+    }
+
+    /// The write of the value that is wrong. It is followed by the write that has replaced it, or else by those of the values
+    /// that the read has returned in its place.
+    fn writes_behind(&self, flaw: &Flaw, replacer: Option<&Completed>) -> Vec<Completed> {
+        let (Mistake::Missing(value) | Mistake::Replaced(value, _) | Mistake::Unwritten(value)) =
+            flaw.mistake;
+        let returned = flaw.read.seen().iter().filter(|_| replacer.is_none());
+        let writers = [&value].into_iter().chain(returned).filter_map(|value| self.writer(*value));
+        writers.chain(replacer).cloned().collect()
     }
 
     fn acknowledged(&self) -> impl Iterator<Item = &Completed> {
@@ -224,8 +243,8 @@ impl Register {
         all
     }
 
-    /// For each read, a value that it lacks, although that was acknowledged before, and no write had begun to replace it.
-    fn missing_by_context(&self, reads: &[&Completed]) -> Vec<Option<Value>> {
+    /// For each value, when the first write began whose context had it.
+    fn kept_until(&self) -> BTreeMap<Value, u32> {
         let mut kept_until = BTreeMap::<Value, u32>::new();
         for write in &self.writes {
             for value in write.seen() {
@@ -233,6 +252,12 @@ impl Register {
                 *until = write.call.min(*until);
             }
         }
+        kept_until
+    }
+
+    /// For each read, a value that it lacks, although that was acknowledged before, and no write had begun to replace it.
+    fn missing_by_context(&self, reads: &[&Completed]) -> Vec<Option<Value>> {
+        let kept_until = self.kept_until();
         // A write of a missing key may have no context, and some stores then replace whatever they have.
         let blind: Vec<&Completed> =
             self.writes.iter().filter(|write| write.seen == Some(Vec::new())).collect();
@@ -263,6 +288,7 @@ impl Register {
                 company.entry(*value).or_default().extend(siblings);
             }
         }
+        let kept_until = self.kept_until();
         // Reads do not show what a delete has replaced.
         let deletes: Vec<&Completed> =
             self.writes.iter().filter(|write| write.operation.action == Action::DELETE).collect();
@@ -274,10 +300,8 @@ impl Register {
                         .all(|delete| delete.done_by() < write.call || delete.call > read.ret)
             };
             // A context is certain. A store that returns a value beside its replacement does not refute it.
-            let is_replaced = |value: &Value| {
-                let mut writes = read.seen().iter().filter_map(|other| self.writer(*other));
-                writes.any(|write| write.seen().contains(value))
-            };
+            let is_replaced =
+                |value: &Value| kept_until.get(value).is_some_and(|until| *until < read.ret);
             company[read.seen().first()?].iter().copied().find(|value| {
                 read.seen().iter().all(|other| other != value && company[other].contains(value))
                     && self.writer(*value).is_some_and(is_due)
@@ -285,51 +309,6 @@ impl Register {
             })
         };
         reads.iter().map(missing).collect()
-    }
-}
-
-impl Flaw {
-    /// What is wrong, as a clause.
-    pub(crate) fn clause(&self) -> &'static str {
-        match self.mistake {
-            Mistake::Unwritten(_) => "a read returned a sibling that nobody wrote",
-            Mistake::Missing(_) => "a read missed a sibling that no write had replaced",
-            Mistake::Replaced(..) => "a sibling outlived the write that replaced it",
-        }
-    }
-
-    /// The evidence, in sentences.
-    pub(crate) fn story(&self, node_names: &[String]) -> String {
-        const SHOWN_MAX: usize = 8;
-        let text = |value: &Value| {
-            corrupt_text(*value).map_or(value.to_string(), |text| format!("{text:?}"))
-        };
-        let Completed { operation, node, ret, .. } = &self.read;
-        let mut values: Vec<String> = self.read.seen().iter().take(SHOWN_MAX).map(text).collect();
-        values.extend((self.read.seen().len() > SHOWN_MAX).then(|| "…".to_owned()));
-        let why = match self.mistake {
-            Mistake::Unwritten(value) => {
-                format!("No client had written {} there, or that write has failed.", text(&value))
-            }
-            Mistake::Missing(value) => format!(
-                "The write of {value} was acknowledged before that read began, and no write had replaced it."
-            ),
-            Mistake::Replaced(value, action @ Action::Write(new)) if action != Action::DELETE => {
-                format!(
-                    "The write of {new} had replaced {value}, and was acknowledged before that read began."
-                )
-            }
-            Mistake::Replaced(value, action) => format!(
-                "A {} had replaced {value}, and was acknowledged before that read began.",
-                action.name()
-            ),
-        };
-        format!(
-            "A read of key {} through {} returned [{}], in line {ret} of the history. {why}",
-            operation.key,
-            node_names[usize::from(*node)],
-            values.join(", ")
-        )
     }
 }
 

@@ -2,6 +2,7 @@
 
 use quorate_harness::support::rng::Seed;
 use rand::RngExt as _;
+use rand::seq::IteratorRandom as _;
 
 use super::*;
 
@@ -12,6 +13,8 @@ enum Store {
     Drops,
     /// Sometimes a write replaces nothing.
     Keeps,
+    /// Sometimes a read also returns a value that was replaced long ago.
+    Revives,
 }
 
 /// Every write that a replica knows of, and those that are replaced. Multiples of 7 are deletes.
@@ -77,7 +80,11 @@ fn verdict(store: Store, has_contexts: bool, seed: u64) -> Verdict {
             6 => EventKind::Ok,
             _ => continue,
         };
-        let Client { call, mut seen, .. } = std::mem::take(client);
+        let Client { call, mut seen, state, .. } = std::mem::take(client);
+        if store == Store::Revives && !is_write && rng.random_ratio(1, 4) {
+            let old = state.replaced.iter().filter(|value| *value % 7 != 0);
+            seen.splice(0..0, old.copied().choose(rng));
+        }
         if store == Store::Drops && !is_write && seen.len() > 1 && rng.random() {
             seen.remove(0);
         }
@@ -137,4 +144,44 @@ fn a_value_that_was_read_beside_its_replacement_may_be_gone_later() {
     }
     let verdict = siblings.check(Current::Always);
     assert!(matches!(verdict, Verdict::Holds), "{verdict:?}");
+}
+
+#[test]
+fn a_store_that_drops_nothing_is_only_accused_of_what_it_revives() {
+    let mut found = 0;
+    for seed in 0..300 {
+        if let Verdict::Violated(flaw) = verdict(Store::Revives, true, seed) {
+            let story = flaw.story(&["n1".to_owned()]);
+            let Mistake::Replaced(value, _) = flaw.mistake else { panic!("{seed}: {story:?}") };
+            assert!(story[1].starts_with(&format!("The write of {value} went")), "{story:?}");
+            assert!(flaw.writes[1].seen().contains(&value), "{story:?}");
+            found += 1;
+        }
+    }
+    assert!(found > 250, "{found}");
+}
+
+#[test]
+fn the_proof_of_a_missing_sibling_shows_a_write_with_its_node_and_context() {
+    let mut siblings = Siblings::default();
+    for (action, node, call, ret, seen) in [
+        (Action::Write(1), 0, 1, 2, vec![]),
+        (Action::Write(9), 1, 3, 6, vec![1]),
+        (Action::Write(10), 0, 4, 7, vec![1]),
+        (Action::Write(11), 0, 5, 8, vec![1]),
+        (Action::Read, 1, 9, 10, vec![9, 10]),
+    ] {
+        let (operation, seen) = (Operation { key: 0, action }, Some(seen));
+        siblings.add(Completed { operation, node, kind: EventKind::Ok, call, ret, seen });
+    }
+    let Verdict::Violated(flaw) = siblings.check(Current::Always) else { panic!("11 is missing") };
+    assert_eq!(
+        flaw.story(&["n1", "n2"].map(str::to_owned))[1..],
+        [
+            "The write of 11 went through n1 in the lines 5 to 8, with the context of [1].",
+            "The write of 10 went through n1 in the lines 4 to 7, with the context of [1].",
+            "The write of 9 went through n2 in the lines 3 to 6, with the context of [1].",
+            "These first two writes had the same coordinator and the same context."
+        ]
+    );
 }

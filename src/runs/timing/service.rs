@@ -57,6 +57,8 @@ pub struct Service {
     pub(crate) final_rounds: Vec<Range<u32>>,
     /// The numbers of faults that were not seen to take effect, by kind.
     pub(crate) unconfirmed: BTreeMap<&'static str, u64>,
+    /// The numbers of faults that changed nothing on real nodes, by kind.
+    pub(crate) void: BTreeMap<&'static str, u64>,
     /// The directions of the faults that had some, by their kinds and the times at which they began.
     pub(crate) directed_faults: BTreeMap<(&'static str, Nanos), Directions>,
     /// What the responses showed besides values.
@@ -131,6 +133,14 @@ impl Service {
     /// The longest time in which clients tried to write, and no write succeeded.
     pub(crate) fn longest_stall(&self) -> Nanos {
         self.stalls.longest(self.ended_at)
+    }
+
+    /// Whether the load alone was too much for the store: of the operations before the first fault, four in five failed.
+    pub fn has_collapsed_without_faults(&self) -> bool {
+        const TRIED_MIN: u64 = 5;
+        let Some((_, Served { reads, writes, .. })) = self.periods.first() else { return false };
+        let Attempts { tried, ok } = reads.plus(*writes);
+        tried >= TRIED_MIN && ok * 5 <= tried
     }
 
     /// Whether the operations were counted.

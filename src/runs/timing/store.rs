@@ -10,6 +10,7 @@ use quorate_harness::protocol::{Key, NodeId, NodeSet, Value};
 use quorate_harness::support::escape;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::counted;
+use quorate_harness::world::LiveError;
 use quorate_harness::world::servers::CorruptionReport;
 use rustc_hash::FxHashMap;
 
@@ -64,6 +65,15 @@ pub struct StoreEvidence {
     /// `None` unless the store keeps siblings.
     pub(crate) siblings: Option<siblings::Verdict>,
     pub(crate) hang: Option<Hang>,
+    /// The failure of a node that has stopped the run.
+    pub(crate) node_failure: Option<NodeFailure>,
+    /// The crashes of nodes that a fault had given a reason to exit, as clauses.
+    pub(crate) excused_crashes: Vec<String>,
+    pub(crate) lasting_outage: Option<LastingOutage>,
+    /// The errors that nodes have logged again and again after the last fault, as clauses.
+    pub(crate) repeated_errors: Vec<String>,
+    /// When the faults began that waited for a moment of an activity, and took effect before its end.
+    pub(crate) within_activity: BTreeSet<Nanos>,
     /// What the experiments of the run have left out.
     pub(crate) not_tested: Vec<String>,
     pub(crate) quorums: Option<crate::experiments::MeasuredQuorums>,
@@ -91,6 +101,32 @@ pub(crate) struct Shortfall {
     /// Whether enough nodes ran, but were cut off.
     pub(crate) needs_partition: bool,
     pub(crate) count: u64,
+}
+
+/// A node that has exited by itself, or has broken the protocol of its interface.
+#[derive(Debug, Clone)]
+pub(crate) struct NodeFailure {
+    pub(crate) node: String,
+    /// What it has done, as the rest of a clause.
+    pub(crate) problem: String,
+    /// The end of its log.
+    pub(crate) log: String,
+}
+
+impl From<NodeFailure> for LiveError {
+    fn from(NodeFailure { node, problem, log }: NodeFailure) -> Self {
+        Self::Node { node, problem, log }
+    }
+}
+
+/// Nodes that ran on a machine with room for them, but did not serve clients again after all faults had ended.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LastingOutage {
+    pub(crate) nodes: NodeSet,
+    pub(crate) function: &'static str,
+    pub(crate) waited: Nanos,
+    /// What the last attempt got.
+    pub(crate) error: &'static str,
 }
 
 /// An operation that an idle cluster without faults did not complete.

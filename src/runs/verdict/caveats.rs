@@ -38,6 +38,11 @@ pub fn caveats_of_run(
     caveats.found.extend(
         grounds.iter().flat_map(|grounds| &grounds.defects).map(|defect| defect.clause.clone()),
     );
+    caveats.found.extend_from_slice(&service.store.excused_crashes);
+    // The story of an outage has them already.
+    if service.store.lasting_outage.is_none() {
+        caveats.found.extend_from_slice(&service.store.repeated_errors);
+    }
     caveats.found.extend(result.symptoms.in_words());
     caveats.found.extend(service.store.missing_writes.map(|missing| missing.to_string()));
     caveats.failures = error_counts(&service.frequent_failures());
@@ -52,6 +57,10 @@ pub fn caveats_of_run(
         caveats
             .not_tested
             .push(format!("{kind}: {faults}, not seen to take effect, and not counted"));
+    }
+    for (kind, count) in &service.void {
+        let faults = counted(*count, "fault");
+        caveats.not_tested.push(format!("{kind}: {faults} had no effect, since an earlier fault held the same nodes or no node fitted"));
     }
     caveats.not_tested.extend(workload.real().and_then(|real| Tested::of(real).left_out()));
     let has_kept_its_leader = service.store.has_kept_its_leader

@@ -249,26 +249,35 @@ impl VerdictFile {
         self.symptoms.get(quorate_knowledge::workloads::ZOMBIE_READ).is_some()
     }
 
-    /// The result of a run that the failure of a node has ended. Its history is not checked.
-    pub(crate) fn of_node_failure(
-        workload: &RunSpec,
-        seed: Seed,
-        headline: Headline,
-        evidence: &str,
-    ) -> Self {
-        let mut result = Self {
+    /// What is known of a run whose history was not checked.
+    pub(crate) fn of_unchecked(workload: &RunSpec, seed: Seed) -> Self {
+        Self {
             version: VERSION,
             workload: workload.name.clone(),
             seed: Some(seed),
             subject: Some(Subject::of(workload)),
-            as_expected: headline.met(),
-            headline,
             caveats: workload.caveats(),
             interrupted: true,
             ..Self::default()
-        };
-        result.add_evidence(evidence);
-        result
+        }
+    }
+
+    /// The same run, after the failure of a node has ended it. A violation in its history stays visible.
+    pub(crate) fn with_node_failure(mut self, headline: Headline, evidence: &str) -> Self {
+        let of_history = std::mem::replace(&mut self.headline, headline);
+        self.as_expected = self.headline.met();
+        let earlier = self.breach.take();
+        let first = earlier.as_ref().or(self.violations.first().map(|first| &first.counterexample));
+        if let Some(first) = first.filter(|_| of_history.exit_code() == 1) {
+            let warning = format!("before that failure, the run had another: {}", first.title);
+            self.caveats.warnings.push(warning);
+        }
+        // The failure takes the place of that counterexample, so it has to carry its text.
+        let earlier = earlier.map(|Counterexample { title, story, timeline }| {
+            format!("\n\n{title}\n{}\n{timeline}", story.join("\n"))
+        });
+        self.add_evidence(&(evidence.to_owned() + &earlier.unwrap_or_default()));
+        self
     }
 
     /// The result of checking a history that no run made.
@@ -416,12 +425,6 @@ impl VerdictFile {
             story: Vec::new(),
             timeline: rest.to_owned(),
         });
-    }
-
-    /// The title of the first violation of linearizability.
-    #[doc(hidden)]
-    pub fn first_violation(&self) -> Option<&str> {
-        Some(&self.violations.first()?.counterexample.title)
     }
 
     /// Moves the violation with this title to the front, if there is one.

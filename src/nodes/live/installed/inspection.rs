@@ -8,6 +8,7 @@ use std::time::Duration;
 use quorate_harness::protocol::{NodeId, NodeSet, Value};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::servers::{CorruptionReport, Replica, Servers, Setup};
+use quorate_platform::process::Process;
 
 use super::logs::LogTail;
 use super::{ASK_EVERY, Installed};
@@ -84,6 +85,25 @@ impl Servers for Installed {
                 Some(CorruptionReport { node, log, line })
             })
             .collect()
+    }
+
+    fn excused_crashes(&self) -> Vec<String> {
+        let mut clauses = Vec::new();
+        for (member, node) in self.cluster.nodes.iter().zip(&self.nodes) {
+            for (crash, count) in &node.lifecycle.excused_crashes {
+                let times = if *count > 1 { format!(" {count} times") } else { String::new() };
+                clauses.push(format!("{} crashed{times} {crash}", member.name));
+            }
+        }
+        clauses
+    }
+
+    fn processes(&self) -> Vec<u32> {
+        self.nodes.iter().flat_map(|node| &node.running).map(Process::id).collect()
+    }
+
+    fn has_been_healthy(&mut self, id: NodeId) -> bool {
+        self.check_first_health(id)
     }
 
     fn set_group(&mut self, process: u32, group: quorate_harness::protocol::ClientGroup) {

@@ -3,16 +3,18 @@
 
 use std::fs::File;
 use std::io::{self, Write as _};
+use std::os::unix::process::ExitStatusExt as _;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::time::{Duration, Instant};
 
 use quorate_harness::nemesis::{Damage, Trigger};
 use quorate_harness::protocol::NodeId;
+use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::world::LiveError;
 use quorate_knowledge::cluster::endpoint::Access;
 use quorate_knowledge::databases::live::{Cluster, Role};
-use quorate_platform::process::Process;
+use quorate_platform::process::{Process, Signal};
 
 use super::confirmation::{Flag, Proof};
 use super::trigger::TimedKill;
@@ -38,6 +40,18 @@ pub(super) struct Lifecycle {
     /// Whether an operator would wait for it after its next start.
     is_expected_back: bool,
     returning: Option<Returning>,
+    first_health: FirstHealth,
+    /// How it has crashed when an orderly exit would have been no failure, and how often.
+    pub(super) excused_crashes: SortedMap<String, u64>,
+}
+
+/// Whether a node has been healthy since its start. It is only asked while somebody wants to know.
+#[derive(Debug, Default)]
+enum FirstHealth {
+    #[default]
+    NotSeen,
+    Asked(Receiver<Result<Role, String>>),
+    Seen,
 }
 
 /// The worst that has been done to the disk of a node. Only a sound disk gives it no reason to exit.
@@ -86,6 +100,35 @@ impl Lifecycle {
     /// Ends what only applies to a running node.
     pub(super) fn end(&mut self) {
         (self.shutdown, self.timed_kill) = (None, None);
+        self.first_health = FirstHealth::NotSeen;
+    }
+
+    /// The reason that a fault has given the node to exit by itself.
+    fn excuse(&self) -> Option<&'static str> {
+        if self.disk.is_full {
+            Some("while its disk was full")
+        } else if self.disk.is_damaged {
+            Some("after damage to its files")
+        } else {
+            self.shutdown.as_ref().map(|_| "during its shutdown")
+        }
+    }
+
+    /// Notes the end of a program that was no orderly exit, though a fault excuses that it has ended.
+    pub(super) fn note_crash(&mut self, process: &mut Process) {
+        let Some((status, excuse)) = process.ended().zip(self.excuse()) else { return };
+        // A shell exits with 128 plus the signal of which its program has died.
+        let signal = status.signal().or(status.code().map(|code| code - 128));
+        let is_one_of = |signals: &[Signal]| signals.iter().any(|own| Some(own.as_raw()) == signal);
+        if status.success() || is_one_of(&[Signal::KILL, Signal::TERM, Signal::INT]) {
+            return;
+        }
+        let how = match process.crash(&status.to_string()) {
+            Some(crash) => crash.to_string(),
+            None if is_one_of(&[Signal::ABORT]) => "with `SIGABRT`".to_owned(),
+            None => return,
+        };
+        *self.excused_crashes.entry(format!("{excuse}, {how}")).or_default() += 1;
     }
 }
 
@@ -239,6 +282,30 @@ impl Installed {
             self.lose_power(id)?;
         }
         Ok(restarts)
+    }
+
+    /// Takes the answer to the last health check of a node, and asks again until one has succeeded.
+    pub(super) fn check_first_health(&mut self, id: NodeId) -> bool {
+        let answer_max = self.answer_max();
+        let node = &mut self.nodes[usize::from(id)];
+        if node.running.is_empty() || !self.members.ids().contains(id) {
+            return false;
+        }
+        let state = &mut node.lifecycle.first_health;
+        match state {
+            FirstHealth::Seen => {}
+            FirstHealth::Asked(health) => match health.try_recv() {
+                Ok(Ok(_)) => *state = FirstHealth::Seen,
+                Ok(Err(_)) | Err(TryRecvError::Disconnected) => *state = FirstHealth::NotSeen,
+                Err(TryRecvError::Empty) => {}
+            },
+            FirstHealth::NotSeen => {
+                let health =
+                    self.real.system.db.health(&self.members.cluster(), self.members.position(id));
+                *state = FirstHealth::Asked(self.health_checks.answer(health, answer_max));
+            }
+        }
+        matches!(state, FirstHealth::Seen)
     }
 
     /// Stops waiting for a node that is healthy, that has given up, or whose time is over.

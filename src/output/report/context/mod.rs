@@ -49,6 +49,8 @@ pub struct Contexts {
     all: Vec<Context>,
     /// The names of its logs, and the paths by which the page links to them.
     links: Vec<(String, String)>,
+    /// Whether a finding without operations has failed the run, so that its first violation may be an allowed one.
+    is_of_servers: bool,
     /// Whether the run was simulated, or else on which nodes it ran.
     pub(super) nodes: Option<String>,
 }
@@ -130,11 +132,12 @@ impl Contexts {
         if !all.is_empty() {
             fill(&mut all, dir, trace);
         }
-        Self { all, links: links(dir, base), nodes }
+        let is_of_servers = result.breach.as_ref().is_some_and(|breach| breach.timeline.is_empty());
+        Self { all, links: links(dir, base), is_of_servers, nodes }
     }
 
     fn of_first_violation(&self) -> Option<&Context> {
-        self.all.first().filter(|context| context.violation == Some(0))
+        self.all.first().filter(|context| context.violation == Some(0) && !self.is_of_servers)
     }
 
     /// The faults during the operations of the first counterexample, as a sentence; `None` if there is no such context.

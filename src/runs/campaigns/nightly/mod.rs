@@ -9,6 +9,7 @@ mod about;
 mod archive;
 mod changes;
 mod damage;
+mod dates;
 mod examine;
 mod known;
 mod night;

@@ -9,10 +9,13 @@ use quorate_knowledge::workloads::{FaultSource, POWER_FAILURE, RunSpec, slug};
 use quorate_platform::process::Crash;
 use serde::{Deserialize, Serialize};
 
+use super::dates;
 use crate::campaigns::torture::live::NODE_FAILURE;
 
 /// The number of words of an error message that identify it.
 const WORDS_MAX: usize = 6;
+/// Enough for each weekday in each month, in both halves of a day and with two names of a zone.
+const DATES_MAX: usize = 7 * 12 * 2 * 2;
 
 /// What the failures of one finding have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +55,29 @@ impl Signature {
         let (crash, detail) = (Crash::in_error(evidence)?, error_words(evidence));
         (!detail.is_empty() && detail == words(&crash.message))
             .then(|| Self { detail, ..self.clone() })
+    }
+
+    /// The signatures that releases up to 0.3 gave to this failure of a node on any day, with the words of its timestamp.
+    pub(super) fn dated(&self, evidence: &str) -> Vec<Self> {
+        let crash = Crash::in_error(evidence);
+        let line = crash.as_ref().map_or_else(|| telling_line(evidence), |crash| &crash.message);
+        let words = words_and_dates(line);
+        if self.anomaly != NODE_FAILURE || words.iter().all(|(_, is_date)| !is_date) {
+            return Vec::new();
+        }
+        let mut details = vec![Vec::new()];
+        for (word, is_date) in words.iter().take(WORDS_MAX) {
+            let choices = dates::alternatives(word).filter(|_| *is_date);
+            let choices = choices.unwrap_or_else(|| vec![word.as_str()]);
+            let longer = |detail: &Vec<_>| -> Vec<Vec<&str>> {
+                choices.iter().map(|choice| [&detail[..], &[*choice]].concat()).collect()
+            };
+            details = details.iter().flat_map(longer).take(DATES_MAX).collect();
+        }
+        let frame = crash.as_ref().map_or("", |crash| &crash.frame);
+        let with =
+            |words: &Vec<&str>| Self { detail: with_frame(words.join("-"), frame), ..self.clone() };
+        details.iter().map(with).collect()
     }
 
     /// The identifier, such as `raft.stale-read.after-crash`. It is also a file name.
@@ -154,10 +180,14 @@ pub(in crate::campaigns) fn is_same_crash(one: &str, other: &str) -> bool {
 
 /// The first words of the message of a crash, and the last parts of the name of its frame.
 fn crash_words(Crash { message, frame }: &Crash) -> String {
+    with_frame(words(message), frame)
+}
+
+fn with_frame(words: String, frame: &str) -> String {
     let parts = frame.split(|it: char| !it.is_ascii_alphanumeric() && it != '_');
     let parts: Vec<&str> = parts.filter(|part| (1..=40).contains(&part.len())).collect();
     let name = parts[parts.len().saturating_sub(2)..].join("-").to_ascii_lowercase();
-    match (words(message), name) {
+    match (words, name) {
         (words, name) if name.is_empty() => words,
         (words, name) if words.is_empty() => format!("in-{name}"),
         (words, name) => format!("{words}-in-{name}"),
@@ -167,19 +197,28 @@ fn crash_words(Crash { message, frame }: &Crash) -> String {
 /// The words that identify the failure of a node without a trace: of the last line that it logged before it exited, or
 /// else of what it did wrong.
 fn error_words(error: &str) -> String {
+    words(telling_line(error))
+}
+
+fn telling_line(error: &str) -> &str {
     let (first, log) = error.split_once('\n').unwrap_or((error, ""));
     let problem =
         first.split(';').next().unwrap_or_default().splitn(3, ' ').last().unwrap_or_default();
-    let line = log.lines().last().filter(|_| problem.starts_with("exited")).unwrap_or(problem);
-    words(line)
+    log.lines().last().filter(|_| problem.starts_with("exited")).unwrap_or(problem)
 }
 
 fn words(line: &str) -> String {
     all_words(line).into_iter().take(WORDS_MAX).collect::<Vec<_>>().join("-")
 }
 
-/// Numbers and whatever is quoted or in brackets differ from run to run.
+/// Numbers, dates and whatever is quoted or in brackets differ from run to run.
 fn all_words(line: &str) -> Vec<String> {
+    let words = words_and_dates(line).into_iter();
+    words.filter(|(_, is_date)| !is_date).map(|(word, _)| word).collect()
+}
+
+/// Each word, and whether it is a part of a date.
+fn words_and_dates(line: &str) -> Vec<(String, bool)> {
     let (mut plain, mut closing) = (String::new(), None);
     for letter in line.chars() {
         match (closing, letter) {
@@ -190,13 +229,16 @@ fn all_words(line: &str) -> Vec<String> {
             (None, _) => plain.push(letter),
         }
     }
-    let words = plain
-        .split_whitespace()
-        .filter(|word| !word.contains(|it: char| it.is_ascii_digit() || it == '/'));
+    let tokens: Vec<&str> = plain.split_whitespace().collect();
+    let mut words = Vec::new();
+    for (token, is_date) in tokens.iter().zip(dates::find(&tokens)) {
+        let word = quorate_harness::support::escape::ascii_words(token);
+        let varies = token.contains(|letter: char| letter.is_ascii_digit() || letter == '/');
+        if !varies && (1..=30).contains(&word.len()) {
+            words.push((word, is_date));
+        }
+    }
     words
-        .map(quorate_harness::support::escape::ascii_words)
-        .filter(|word| (1..=30).contains(&word.len()))
-        .collect()
 }
 
 #[cfg(test)]
@@ -243,6 +285,30 @@ pub(super) mod tests {
         assert_eq!(detail(&python), "keyerror-in-step");
         let former = |error| signature(NODE_FAILURE, &[]).former(error).map(|it| it.detail);
         assert_eq!([former(&go), former(&python)], [None, Some("keyerror".to_owned())]);
+    }
+
+    #[test]
+    fn an_identifier_is_the_same_on_every_day_and_one_with_a_date_still_matches() {
+        let months =
+            ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+        for (form, accepted) in [
+            ("{weekday} {month} {day} 10:11:12 UTC 2027", "tue-jan-utc-the-log-may"),
+            ("7:N {day} {month} 2027 10:11:12.013 #", "jan-the-log-may-be-torn"),
+            ("{weekday}, {day} {month} 2027 10:11:12 GMT", "tue-jan-gmt-the-log-may"),
+            ("{month} {day}, 2027 1:02:03 PM", "jan-am-the-log-may-be"),
+        ] {
+            for day in 1..29 {
+                let weekday = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"][day % 7];
+                let stamp = form.replace("{weekday}", weekday).replace("{month}", months[day % 12]);
+                let stamp = stamp.replace("{day}", &day.to_string());
+                let error = format!(
+                    "node n1 exited unexpectedly (1); the last lines of /n1:\n  {stamp} the log may be torn"
+                );
+                assert_eq!(error_words(&error), "the-log-may-be-torn");
+                let dated = signature(NODE_FAILURE, &[]).dated(&error);
+                assert!(dated.iter().any(|former| former.detail == accepted), "{error}");
+            }
+        }
     }
 
     #[test]

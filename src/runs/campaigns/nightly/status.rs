@@ -120,10 +120,13 @@ pub(super) fn identify(
     observed.stable_sort_by_key(|one| (one.signature.rank(), one.failures.is_empty()));
     let mut findings: Vec<Observed> = Vec::new();
     for mut one in observed {
-        // An entry that accepts a crash by its message alone stays in force.
+        // An entry that accepts a crash by its message alone, or with the date of its line, stays in force.
         let evidence = one.saved.as_ref().map_or("", |saved| &saved.finding.counterexample);
-        if let Some(former) = one.signature.former(evidence).filter(|_| !is_known(&one.signature))
-            && former.explained_by(false).iter().any(is_known)
+        let mut formers =
+            one.signature.former(evidence).into_iter().chain(one.signature.dated(evidence));
+        if !is_known(&one.signature)
+            && let Some(former) =
+                formers.find(|former| former.explained_by(false).iter().any(is_known))
         {
             one.signature = former;
         }

@@ -89,12 +89,7 @@ pub fn failures(mut rows: Vec<AssessedRow>) -> Vec<AssessedRow> {
 
 impl AssessedRow {
     /// The result of a run with `ops` operations, as the first trial of the first workload.
-    pub(in crate::campaigns) fn of(
-        summary: &Summary,
-        grounds: &Grounds,
-        seed: Seed,
-        ops: u64,
-    ) -> Self {
+    pub(crate) fn of(summary: &Summary, grounds: &Grounds, seed: Seed, ops: u64) -> Self {
         let mut found: Vec<String> =
             grounds.defects.iter().map(|it| it.finding.to_owned()).collect();
         found.extend(summary.anomalies.iter().map(ToString::to_string));

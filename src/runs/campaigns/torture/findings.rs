@@ -73,6 +73,19 @@ impl Inconclusive {
         matches!(self.assessment.conclusion(), Conclusion::Undecided(_))
     }
 
+    /// Whether nodes no longer answered at the end of the first one.
+    #[doc(hidden)]
+    pub fn has_stopped_serving(&self) -> bool {
+        let mut gaps = self.assessment.gaps().iter();
+        gaps.any(|gap| matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. }))
+    }
+
+    /// Whether a kind of operation has never succeeded in the first one.
+    #[doc(hidden)]
+    pub fn has_never_served(&self) -> bool {
+        matches!(self.assessment.gaps(), [Gap::NoSuccess(_)])
+    }
+
     /// Whether both have the same reason, apart from its numbers. Otherwise each run would take a line.
     fn is_like(&self, other: &Self) -> bool {
         let is_same_kind =

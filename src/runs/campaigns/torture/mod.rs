@@ -28,6 +28,7 @@ use quorate_checker::Cancel;
 
 use trial::Trial;
 
+pub use crate::judge::UNAVAILABLE;
 pub use assessed::{AssessedRow, failures, plain};
 pub(crate) use caveats::CaveatsOfRuns;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
@@ -44,7 +45,7 @@ pub use store::{CampaignStore, merge, merge_salvaged, read_manifest, read_rows, 
 pub use swarm::Search;
 pub(crate) use swarm::draw;
 pub(crate) use trial::wants_violation;
-pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial};
+pub use trial::{FLOOD, Row, UNDECIDED, reproduction, trial};
 pub(in crate::campaigns) use trial::{
     evidence, evidence_of, failures_with, messages_most, run as run_trial,
 };

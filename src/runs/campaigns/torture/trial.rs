@@ -13,7 +13,9 @@ use serde::{Deserialize, Serialize};
 use super::live::NODE_FAILURE;
 use super::{AssessedRow, Search, impact, swarm};
 use crate::campaigns::guided::{Check, Failure, GuidedSearch};
-use crate::judge::{DEFECTS, Judgement, OUT_OF_BUDGET, Summary, summarize_with_grounds};
+use crate::judge::{
+    DEFECTS, Judgement, OUT_OF_BUDGET, Summary, UNAVAILABLE, summarize_with_grounds,
+};
 use crate::record::Recorder;
 use crate::run::{FaultWindow, Run, SimulatedRun, simulate_with};
 
@@ -65,9 +67,6 @@ pub const FLOOD: &str = "message-flood";
 /// Reason of an inconclusive run whose check ran out of budget: it may hide a violation.
 pub const UNDECIDED: &str = OUT_OF_BUDGET;
 
-/// Finding: after the last fault some client could not complete any operation.
-pub const UNAVAILABLE: &str = "unavailable";
-
 impl Row {
     /// Whether the run violated a guarantee or the workload's expectation.
     pub fn is_failure(&self) -> bool {
@@ -87,7 +86,7 @@ impl Row {
     }
 
     /// The findings for which a run of this workload failed, without the anomalies that its guarantee allows.
-    pub(in crate::campaigns) fn failures(&self, workload: &RunSpec) -> Vec<&str> {
+    pub(crate) fn failures(&self, workload: &RunSpec) -> Vec<&str> {
         if !self.is_failure() {
             return Vec::new();
         }
@@ -117,7 +116,7 @@ impl Row {
         let found = || self.found.iter().map(String::as_str);
         let mut failures: Vec<&str> = found().filter(|found| DEFECTS.contains(found)).collect();
         failures.extend(found().filter(is_anomaly).filter(is_forbidden));
-        if failures.is_empty() && is_broken {
+        if failures.is_empty() && is_broken && self.finding() != Some(UNAVAILABLE) {
             failures.extend(found().find(is_anomaly));
         }
         failures.extend(found().filter(|found| [UNAVAILABLE, NODE_FAILURE].contains(found)));

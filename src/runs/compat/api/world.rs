@@ -95,14 +95,8 @@ pub fn run_in(
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
-    run::run_with_notices(
-        &mut Adapter { world, passed_on: Vec::new(), applied: 0 },
-        recorder,
-        &workload.to_spec(),
-        seed,
-        None,
-        watch,
-    )
+    let world = &mut Adapter { world, passed_on: Vec::new(), applied: 0 };
+    run::run_in(world, recorder, &workload.to_spec(), seed, watch)
 }
 
 /// Implements the methods that both traits have, by those of the other trait on `self` or on a field of it.

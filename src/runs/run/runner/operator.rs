@@ -2,7 +2,7 @@
 
 use quorate_harness::client::{Action, Operation};
 use quorate_harness::nemesis::{Change, Fault};
-use quorate_harness::protocol::{Key, NodeId};
+use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
 use quorate_harness::world::servers::Servers;
@@ -108,8 +108,18 @@ impl<W: AnyWorld> Operator for Watched<'_, '_, W> {
             kind,
             value,
             error: completion.response.error_text(),
+            begun,
             took: runner.world.now() - begun,
         }))
+    }
+
+    fn begin_recovery(&mut self) {
+        real::begin_recovery(self.runner);
+    }
+
+    fn confirm_outage(&mut self, nodes: NodeSet, write: Request) -> Result<(), RunError> {
+        let operation = Operation { key: write.key, action: write.action };
+        real::confirm_outage(self.runner, nodes, operation, self.watch)
     }
 
     fn apply(&mut self, fault: &Fault) -> Result<bool, RunError> {
@@ -122,7 +132,7 @@ impl<W: AnyWorld> Operator for Watched<'_, '_, W> {
             changed = applied.changed;
             runner.record_fault(fault, applied)?;
         }
-        runner.world.failure().map_or(Ok(changed), |failure| Err(failure.into()))
+        runner.check_world().map(|()| changed)
     }
 
     fn replace(&mut self, end: &Fault, next: &Fault, change: &Change) -> Result<(), RunError> {

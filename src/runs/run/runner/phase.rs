@@ -122,7 +122,7 @@ impl<W: AnyWorld> Runner<'_, W> {
 
     /// Waits until the world has carried out all changes, and checked their effect.
     pub(super) fn await_changes(&mut self) -> Result<(), RunError> {
-        while self.world.is_applying() {
+        while self.world.is_applying() && !self.has_node_failed() {
             self.save_history(self.world.now())?;
             self.wait(Nanos::MAX)?;
         }

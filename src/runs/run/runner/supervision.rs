@@ -4,11 +4,12 @@ use std::sync::mpsc::Sender;
 
 use quorate_checker::Verdict;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
-use quorate_harness::world::World as _;
+use quorate_harness::world::{LiveError, World as _, WorldError};
 
 use super::{AnyWorld, LONG_WAIT, Runner, Watch};
 use crate::record::RecordError;
 use crate::run::{Progress, RunError, Stage};
+use crate::timing::NodeFailure;
 
 /// In real time, the longest delay before events are flushed to the history file.
 const FLUSH: Nanos = 50 * MILLISECOND;
@@ -20,6 +21,8 @@ pub(super) struct Supervision {
     pub(super) stage: Stage,
     /// The number of events when the run was stopped early; `None` if it was not.
     pub(super) stopped_at: Option<u32>,
+    /// Whether the failure of a node stops the run, instead of being its error.
+    pub(super) outlasts_nodes: bool,
     /// The run stops after this many messages.
     pub(super) messages_most: u64,
     /// Where to tell the user what the run waits for.
@@ -37,6 +40,7 @@ impl Supervision {
         Self {
             stage: Stage::Faults,
             stopped_at: None,
+            outlasts_nodes: false,
             messages_most: u64::MAX,
             notices: None,
             flush_at: 0,
@@ -73,6 +77,28 @@ impl<W: AnyWorld> Runner<'_, W> {
             self.supervision.stopped_at = Some(self.recorder.position());
         }
         Ok(self.has_stopped())
+    }
+
+    pub(super) fn has_node_failed(&self) -> bool {
+        self.evidence.timing.service.store.node_failure.is_some()
+    }
+
+    /// Fails if the world has failed, unless the run outlasts that.
+    pub(super) fn check_world(&mut self) -> Result<(), RunError> {
+        match self.world.failure() {
+            None => {}
+            // The world goes on reporting that node, and other errors may follow from its failure.
+            Some(_) if self.has_node_failed() => {}
+            Some(WorldError::Live(LiveError::Node { node, problem, log }))
+                if self.supervision.outlasts_nodes =>
+            {
+                let store = &mut self.evidence.timing.service.store;
+                store.node_failure = Some(NodeFailure { node, problem, log });
+                self.supervision.stopped_at.get_or_insert(self.recorder.position());
+            }
+            Some(failure) => return Err(failure.into()),
+        }
+        Ok(())
     }
 
     /// Asks `watch`, and stops the run if it says so.

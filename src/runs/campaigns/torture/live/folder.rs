@@ -1,7 +1,6 @@
 //! Makes the directory of a failed run a folder that can be handed to the makers of the system.
 
-use std::fs::{self, File};
-use std::io::{BufRead as _, BufReader};
+use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
@@ -21,6 +20,7 @@ use crate::campaigns::nightly::size;
 use crate::campaigns::torture::evidence_of;
 use crate::judge::Judgement;
 use crate::store::{RunDir, replace, workload_file};
+use crate::support::lines::lines;
 
 /// The text that could be filed.
 pub const ISSUE: &str = "issue.md";
@@ -32,11 +32,6 @@ const SERVERS: &str = "servers";
 /// The compressed data of one node, and that of all runs of a campaign.
 const NODE_BYTES_MAX: u64 = 25_000_000;
 const STORE_BYTES_MAX: u64 = 500_000_000;
-
-/// The lines of a file; none if it cannot be read.
-pub(super) fn lines(path: &Path) -> impl Iterator<Item = String> + use<> {
-    File::open(path).into_iter().flat_map(|file| BufReader::new(file).lines().map_while(Result::ok))
-}
 
 pub(super) fn fill(
     dir: &RunDir,

@@ -9,7 +9,6 @@ use anyhow::{Context, Result};
 use quorate_checker::{Assessment, Budget, Cancel, Verdict};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::{NOTICE, warn_once};
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::{LiveError, World, WorldKind};
@@ -22,13 +21,14 @@ use super::coverage::Coverage;
 use super::episodes::{self, Turn};
 use super::near::{Measured, Notes};
 use super::{Finished, LiveCampaign, NEAR_MISSES, NODE_FAILURE, causes, folder};
+use crate::campaigns::torture::AssessedRow;
 use crate::campaigns::torture::impact::{self, Impact};
-use crate::campaigns::torture::trial::{evidence, note_expected, overlaps};
-use crate::campaigns::torture::{AssessedRow, Row};
+use crate::campaigns::torture::trial::{SEPARATOR, evidence, evidence_of, note_expected, overlaps};
 use crate::judge::{Judgement, Summary};
 use crate::life::{Checked, Life, Observer, Options, Outcome};
 use crate::run::{Progress, Run};
 use crate::store::{RunDir, RunInfo};
+use crate::support::lines::lines;
 
 /// The final reads of a run take longer than this.
 const SKEW_KEPT_MAX: Nanos = 2 * SECOND;
@@ -74,7 +74,7 @@ impl Observer for Feedback<'_> {
             self.workload,
             run,
             &self.notes.borrow().faults,
-            folder::lines(&self.dir.file(MERGED_LOG)),
+            lines(&self.dir.file(MERGED_LOG)),
         );
         Budget::GENEROUS
     }
@@ -164,32 +164,26 @@ impl LiveCampaign {
         let (notes, mut world) = (feedback.notes.take(), feedback.world.take());
         fs::write(dir.file(NEAR_MISSES), serde_json::to_string(&notes.misses)?)
             .with_context(in_dir)?;
-        let positions = match &outcome {
-            Outcome::Checked(checked) => causes::positions(checked),
-            _ => SortedMap::new(),
-        };
-        let (affected, run) = match outcome {
-            Outcome::Checked(checked) => (
-                Affected::of(workload, &checked),
-                finished((workload, seed), &dir, *checked, feedback)?,
-            ),
-            Outcome::NodeFailed { error, .. } => {
+        let (checked, failure) = match outcome {
+            Outcome::Checked(checked) => (checked, None),
+            Outcome::NodeFailed { error, until_then: Some(checked), .. } => {
                 fs::write(dir.file("error.txt"), format!("{error}\n")).with_context(in_dir)?;
-                (
-                    Affected::default(),
-                    Some(Finished { evidence: error.to_string(), ..node_failure(seed) }),
-                )
+                (checked, Some(error))
             }
-            Outcome::Unchecked { .. } => unreachable!("a campaign keeps its histories in memory"),
+            Outcome::Unchecked { .. } | Outcome::NodeFailed { .. } => {
+                unreachable!("a campaign keeps its histories in memory")
+            }
         };
+        let (positions, affected) = (causes::positions(&checked), Affected::of(workload, &checked));
+        let run = finished((workload, seed), &dir, (*checked, failure), feedback)?;
         let Some(mut run) = run else { return Ok(None) };
         if run.row.is_failure() {
-            let history = folder::lines(&dir.file("history.jsonl"));
+            let history = lines(&dir.file("history.jsonl"));
             run.row.faults_before =
                 causes::faults_before(workload, &run.row.found, &positions, history);
         }
         if let Some(servers) = world.as_mut().and_then(|world| world.servers()) {
-            run.logged = Coverage::of(folder::lines(&dir.file(MERGED_LOG)));
+            run.logged = Coverage::of(lines(&dir.file(MERGED_LOG)));
             // The finding must be reported even if its folder is incomplete.
             if run.row.is_failure()
                 && let Err(error) = folder::fill(
@@ -211,7 +205,7 @@ impl LiveCampaign {
 fn finished(
     (workload, seed): (&RunSpec, Seed),
     dir: &RunDir,
-    checked: Checked,
+    (checked, failure): (Checked, Option<LiveError>),
     Feedback { cancel, covered, ops, impact, turns, .. }: Feedback<'_>,
 ) -> Result<Option<Finished>> {
     let Checked { verdict, judged, grounds, timing, was_stopped, .. } = checked;
@@ -235,8 +229,10 @@ fn finished(
     note_expected(&mut row.row, workload, &summary);
     let of_servers = grounds.defects.iter().map(|found| &found.explanation);
     let explanations = of_servers.chain(grounds.findings.iter().map(|found| &found.explanation));
-    let evidence = evidence(&summary, &explanations.cloned().collect::<Vec<_>>());
-    if row.is_failure() {
+    let mut evidence = evidence(&summary, &explanations.cloned().collect::<Vec<_>>());
+    if let Some(failure) = &failure {
+        evidence = add_node_failure(&mut row, workload, failure, &evidence);
+    } else if row.is_failure() {
         dir.save_failure(&summary.headline.text, &evidence)?;
     } else if row.inconclusive.is_some()
         && !was_stopped
@@ -247,8 +243,8 @@ fn finished(
             "an inconclusive run had the unknown error `{text}`; `quorate run` says how to classify it"
         ));
     }
-    let is_violated =
-        row.is_failure() && (summary.verdict == Verdict::Invalid || !grounds.defects.is_empty());
+    let is_shown = summary.verdict == Verdict::Invalid || !grounds.defects.is_empty();
+    let is_violated = failure.is_some() || row.is_failure() && is_shown;
 
     let has_failed_step = timing.service.store.failed_step.is_some();
     let is_complete = !was_stopped && !cancel.is_requested() && !has_failed_step;
@@ -262,27 +258,27 @@ fn finished(
     }))
 }
 
-pub(super) fn node_failure(seed: Seed) -> Finished {
-    let row = Row {
-        trial: 0,
-        seed,
-        workload: 0,
-        ops: 0,
-        branches: 0,
-        judgement: None,
-        found: vec![NODE_FAILURE.to_owned()],
-        expected: Some(false),
-        inconclusive: None,
-        new: Vec::new(),
-    };
+/// Makes the failure of a node the first finding of its run, before those of the history. Returns the evidence of all.
+fn add_node_failure(
+    row: &mut AssessedRow,
+    workload: &RunSpec,
+    failure: &LiveError,
+    evidence: &str,
+) -> String {
+    // An anomaly that the guarantee allows must not become a finding, now that the run has failed.
+    let of_history: Vec<String> = row.failures(workload).into_iter().map(str::to_owned).collect();
+    let of_history = of_history.into_iter().filter(|finding| row.found.contains(finding));
+    let (mut found, mut parts) = (vec![NODE_FAILURE.to_owned()], vec![failure.to_string()]);
+    for finding in of_history {
+        parts.push(evidence_of(evidence, row, &finding).to_owned());
+        found.push(finding);
+    }
+    if found.len() == 1 {
+        row.row.judgement = None;
+    }
+    (row.row.found, row.row.expected) = (found, Some(false));
     let mut failed = Assessment::default();
     failed.add_keys(0, 1);
-    Finished {
-        row: AssessedRow::from(row).assessed(failed),
-        covered: FxHashSet::default(),
-        logged: Coverage::default(),
-        turns: Vec::new(),
-        evidence: String::new(),
-        is_complete: false,
-    }
+    *row = row.clone().assessed(failed);
+    parts.join(SEPARATOR)
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use quorate_harness::client::Action;
+use quorate_harness::client::{Action, Operation};
 use quorate_harness::object::ReadAtTheEnd;
 use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::support::time::{MILLISECOND, Nanos};
@@ -52,7 +52,9 @@ pub(super) fn finish(
     let has_end = clients.registers.object.kind().final_reads == ReadAtTheEnd::ToTheEnd;
     let is_read = clients.final_reads || has_end;
     let is_unreadable = runner.clients.final_nodes.is_some_and(NodeSet::is_empty);
-    if runner.has_stopped() || is_unreadable || !is_read && clients.recovery.is_none() {
+    // Experiments have waited for these nodes already.
+    let is_stuck = runner.evidence.timing.service.store.lasting_outage.is_some();
+    if runner.has_stopped() || is_stuck || is_unreadable || !is_read && clients.recovery.is_none() {
         return Ok((None, None));
     }
     let recovered = recover_without_some(runner, watch)?;
@@ -164,6 +166,7 @@ pub(in crate::run) fn wait_for_nodes(
     if runner.faults.is_none() || !runner.evidence.has_succeeded() {
         return Ok(NodeSet::EMPTY);
     }
+    real::begin_recovery(runner);
     let clients = &runner.workload.clients;
     let (count, n) = (clients.count as usize, runner.workload.config.n);
     let timeout = clients.restart_timeout.max(clients.recovery.unwrap_or(0));
@@ -193,9 +196,19 @@ pub(in crate::run) fn wait_for_nodes(
             };
             runner.carry_out(&mut waiting, part.min(until), watch)?;
             let is_cut_short = part < until && runner.world.now() >= part && !runner.has_stopped();
-            if !is_cut_short {
-                return Ok(waiting.silent().collect());
+            if is_cut_short {
+                continue;
             }
+            let silent: NodeSet = waiting.silent().collect();
+            // Errors are only an answer while some node serves, as that of a follower is.
+            let unserving = if waiting.has_read() { silent } else { NodeSet::first(n) };
+            let key = runner.evidence.keys.first().copied().unwrap_or(0);
+            // The check of the recovery has its own verdict.
+            if runner.workload.clients.recovery.is_none() && real::is_readable(runner, key) {
+                let nodes = unserving.intersection(runner.evidence.served);
+                real::confirm_outage(runner, nodes, Operation { key, action: look }, watch)?;
+            }
+            return Ok(silent);
         }
     }
 }

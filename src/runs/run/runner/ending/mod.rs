@@ -49,10 +49,22 @@ fn heal_all(runner: &mut Runner<'_, impl AnyWorld>, watch: Watch<'_>) -> Result<
         runner.world.servers().is_some_and(|servers| servers.leaders_so_far().len() == 1);
     service.split(now);
     service.availability.iter_mut().for_each(|seen| seen.is_over = true);
+    // The cluster stays as it was at the failure of a node, since that is evidence.
+    if runner.has_node_failed() {
+        return Ok(());
+    }
     for fault in runner.nemesis.stop() {
         runner.apply(&fault)?;
     }
     runner.await_changes_watched(watch)
+}
+
+/// Ends a run at once, without healing or reading anything. Its history can show a violation, but no pass.
+pub(in crate::run) fn break_off<W: AnyWorld>(mut runner: Runner<'_, W>) -> Run {
+    runner.evidence.timing.service.ended_at = runner.world.now();
+    runner.supervision.stopped_at.get_or_insert(runner.recorder.position());
+    real::read_logs(&mut runner);
+    into_run(runner, None, None).0
 }
 
 fn into_run<W: AnyWorld>(

@@ -27,8 +27,10 @@ pub(in crate::run) fn must_be_intact(runner: &Runner<'_, impl AnyWorld>) -> bool
     runner.workload.promise().condition > Condition::WrittenValues
 }
 
-/// Notes the nodes that have reported corruption, and those that have refused a damaged file.
-pub(super) fn read_logs(runner: &mut Runner<'_, impl AnyWorld>) {
+/// Notes the nodes that have reported corruption, have crashed with an excuse, or have refused a damaged file.
+pub(in crate::run) fn read_logs(runner: &mut Runner<'_, impl AnyWorld>) {
+    let crashes = runner.world.servers().map(|servers| servers.excused_crashes());
+    runner.evidence.timing.service.store.excused_crashes = crashes.unwrap_or_default();
     runner.evidence.timing.service.store.refusing = refusing_nodes(runner);
     let reports = runner.world.servers().map(|servers| servers.corruption_reports());
     if let Some(reports) = reports.filter(|_| must_be_intact(runner)) {

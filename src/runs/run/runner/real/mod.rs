@@ -11,6 +11,7 @@
 //! | `reach` | holds each success against the declared quorums | |
 //! | `siblings` | follows concurrent values | checks them |
 //! | `failed_reads`, `final_writes`, `hangs` | note which node serves what | try that again |
+//! | `lasting_outage` | | tells nodes that no longer serve from a busy machine |
 //! | `inspecting`, `replicas` | | compare the replicas, and read the logs |
 //! | `audit` | notes which node has suffered | restarts all nodes, and reads again |
 
@@ -21,6 +22,7 @@ mod final_writes;
 mod hangs;
 mod inspecting;
 mod isolation;
+mod lasting_outage;
 mod moments;
 mod outages;
 mod pacing;
@@ -30,7 +32,8 @@ mod siblings;
 mod unrecorded;
 
 pub(super) use audit::restart_all;
-pub(super) use inspecting::{compare_replicas, must_be_intact, refusing_nodes};
+pub(super) use inspecting::{compare_replicas, must_be_intact, read_logs, refusing_nodes};
+pub(super) use lasting_outage::{begin_recovery, confirm_outage};
 pub(super) use moments::await_cue;
 pub(super) use pacing::{ends_turns, prolong};
 pub(super) use siblings::{
@@ -54,6 +57,7 @@ use self::failed_reads::ReadPaths;
 use self::final_writes::WritePaths;
 use self::hangs::Stalls;
 use self::isolation::Isolation;
+use self::lasting_outage::RecoveryBegun;
 use self::moments::Moments;
 use self::outages::{AFTERMATH, Outages};
 use self::pacing::Pacing;
@@ -82,6 +86,7 @@ pub(super) struct RealChecks {
     write_paths: Option<WritePaths>,
     stalls: Option<Stalls>,
     audit: AuditState,
+    recovery: Option<RecoveryBegun>,
     /// The ends of faults whose commands still run, and whether each changes anything.
     healing: Vec<(Fault, bool)>,
 }
@@ -101,6 +106,7 @@ impl RealChecks {
             write_paths: workload.is_real().then(WritePaths::default),
             stalls: Stalls::new(workload),
             audit: AuditState::default(),
+            recovery: None,
             healing: Vec::new(),
         }
     }
@@ -293,6 +299,9 @@ pub(super) fn note_fault(runner: &mut Runner<'_, impl AnyWorld>, fault: &Fault, 
             seen.add_fault(fault, &value, now);
         }
     }
+    if !changed && !fault.is_end && service.has_real_nodes {
+        *service.void.entry(fault.kind.name).or_default() += 1;
+    }
     if changed || fault.is_end {
         checks.reach = checks.reach.take().and_then(|reach| reach.after(&fault.change, now));
     }
@@ -331,6 +340,6 @@ pub(super) fn check_at_the_end(
     let last_round = runner.evidence.timing.service.final_rounds.last();
     let settled = last_round.filter(|_| !is_down && !runner.has_stopped()).map(|round| round.start);
     runner.evidence.timing.service.store.siblings = siblings::check_siblings(runner, settled);
-    inspecting::read_logs(runner);
+    read_logs(runner);
     Ok(())
 }

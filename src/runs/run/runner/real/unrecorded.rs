@@ -64,9 +64,7 @@ fn next_response(runner: &mut Runner<'_, impl AnyWorld>) -> Result<Response, Run
         if let Some(completion) = next.and_then(|(_, part)| runner.continue_operation(part)) {
             return Ok(completion.response);
         }
-        if let Some(failure) = runner.world.failure() {
-            return Err(failure.into());
-        }
+        runner.check_world()?;
     }
 }
 

@@ -1,0 +1,121 @@
+//! The errors that nodes keep logging after the last fault. They often name the cause of a failure, and in a run that has
+//! passed, they may be the only trace of a node that is stuck.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+use std::path::Path;
+
+use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use quorate_harness::support::text::without_middle;
+use quorate_harness::support::time::{MILLISECOND, Nanos};
+use quorate_harness::support::wording::list;
+use quorate_nodes::live::{LEADER, LogLine, MERGED_LOG, NEMESIS};
+
+use super::Run;
+use crate::support::fit::fit_line;
+use crate::support::lines::lines;
+use crate::support::log_level::Level;
+use crate::support::log_template::template;
+
+/// A node notices the end of a fault a little later.
+const GRACE: Nanos = 500 * MILLISECOND;
+/// One node has to log an error so often. Each of its connections may have one as it is made again.
+const REPEATS_MIN: u64 = 3;
+const ERRORS_MAX: usize = 3;
+/// A server that logs its requests may have a new template in every line.
+const TEMPLATES_MAX: usize = 500;
+const QUOTE_MAX: usize = 240;
+
+/// The lines with one template.
+#[derive(Default)]
+struct Repeated {
+    by_node: SortedMap<String, u64>,
+    last: String,
+}
+
+impl Run {
+    /// Adds what the merged log in the directory of the run has.
+    pub(crate) fn read_repeated_errors(&mut self, dir: &Path) {
+        let service = &mut self.timing.service;
+        let disturbed: Vec<Range<Nanos>> =
+            self.faults.iter().map(|window| window.from..window.to + GRACE).collect();
+        // The kills of the final checks are brief, and leave too little time after them.
+        let of_load = disturbed.iter().filter(|time| time.start < service.ended_at);
+        let from = of_load.map(|time| time.end).max().unwrap_or(0);
+        let is_quiet = |at: Nanos| at >= from && !disturbed.iter().any(|time| time.contains(&at));
+        let has_silent_nodes = self.final_reads.iter().any(|reads| !reads.silent_nodes.is_empty());
+        // Healthy nodes repeat warnings, too.
+        let is_unwell = has_silent_nodes || service.store.lasting_outage.is_some();
+        let least = if is_unwell { Level::Warning } else { Level::Error };
+        let when = if disturbed.is_empty() { "without any fault" } else { "after the last fault" };
+        service.store.repeated_errors =
+            clauses(lines(&dir.join(MERGED_LOG)), &is_quiet, least, when);
+    }
+}
+
+/// The most serious and most frequent lines of the quiet times, with their nodes.
+fn clauses(
+    log: impl Iterator<Item = String>,
+    is_quiet: &dyn Fn(Nanos) -> bool,
+    least: Level,
+    when: &str,
+) -> Vec<String> {
+    let mut all = SortedMap::<(Level, String), Repeated>::new();
+    for line in log {
+        let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else { continue };
+        // The frames of a stack trace belong to the line before them.
+        let is_frame = text.starts_with(char::is_whitespace);
+        if !is_quiet(at) || is_frame || [NEMESIS, LEADER].contains(&source) {
+            continue;
+        }
+        let kind = (Level::of(text), template(text).join(" "));
+        if kind.0 <= least && (all.len() < TEMPLATES_MAX || all.contains_key(&kind)) {
+            let repeated = all.entry(kind).or_default();
+            *repeated.by_node.entry(source.to_owned()).or_default() += 1;
+            text.clone_into(&mut repeated.last);
+        }
+    }
+    let total = |repeated: &Repeated| repeated.by_node.values().sum::<u64>();
+    let mut all: Vec<_> = all.into_iter().collect();
+    all.retain(|(_, repeated)| repeated.by_node.values().any(|count| *count >= REPEATS_MIN));
+    all.stable_sort_by_key(|((level, _), repeated)| (*level, Reverse(total(repeated))));
+    let mut clauses = Vec::new();
+    for (_, repeated) in all.iter().take(ERRORS_MAX) {
+        let nodes: SortedSet<&str> = repeated.by_node.keys().map(String::as_str).collect();
+        clauses.push(format!(
+            "{} logged this {} times {when}: `{}`",
+            list(&Vec::from_iter(nodes)),
+            total(repeated),
+            fit_line(&without_middle(repeated.last.trim(), QUOTE_MAX)).replace('`', "'")
+        ));
+    }
+    clauses
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_harness::support::rng::Seed;
+    use quorate_harness::support::time::SECOND;
+    use rand::RngExt as _;
+
+    use super::*;
+
+    #[test]
+    fn an_error_is_quoted_exactly_if_one_node_repeats_it_in_quiet_times() {
+        let rng = &mut Seed(1).fork("logs");
+        for _ in 0..300 {
+            let (mut log, mut quiet) = (Vec::new(), [0, 0]);
+            for second in 0..rng.random_range(0..20) {
+                let (node, is_error) = (rng.random_range(0..2), rng.random_ratio(2, 3));
+                let level = if is_error { "ERROR" } else { "INFO" };
+                log.push(format!("T {second}.000000 n{node} {level} cannot trim entry {second}"));
+                quiet[node] += u64::from(is_error && second >= 5);
+            }
+            let found = clauses(log.into_iter(), &|at| at >= 5 * SECOND, Level::Error, "later");
+            assert_eq!(found.len(), usize::from(quiet.iter().any(|count| *count >= 3)));
+            let count = format!("logged this {} times later: `ERROR cannot", quiet[0] + quiet[1]);
+            assert!(found.iter().all(|clause| clause.contains(&count)), "{found:?}");
+        }
+    }
+}
