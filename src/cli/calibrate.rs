@@ -140,7 +140,8 @@ impl CalibrateArgs {
         let (mut store, mut rows) =
             CampaignStore::open_for(dir, &CampaignManifest::of_plan(&plan), &plan.workloads)?;
         let done = (Tally::of_rows(&plan.workloads, &rows), &mut rows);
-        live::run(&campaign, &plan, &mut store, done, (None, None), self.output.hides_progress())?;
+        let (choices, quiet) = (&Default::default(), self.output.hides_progress());
+        live::run(&campaign, &plan, &mut store, done, (None, None), choices, quiet)?;
         Ok(calibrate::live::rates(&subjects, &rows, runs))
     }
 

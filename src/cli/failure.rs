@@ -1,11 +1,18 @@
 //! Error output: text on standard error or, with `--json`, a JSON document on standard output.
 
+use std::fmt;
 use std::process::ExitCode;
 
+use clap::ArgMatches;
 use quorate_harness::support::escape;
+use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::Existing;
+use quorate_nodes::live::NAMESPACES;
+use quorate_runs::answer::{Answer, Facts, Rank};
+use quorate_runs::judge::Headline;
 use serde_json::json;
 
+use super::output::CiArgs;
 use super::{Exit, print_aside, print_json};
 
 /// Whether `--json` was given, even if the arguments could not be parsed.
@@ -15,13 +22,58 @@ fn is_for_programs() -> bool {
 
 /// Prints an error and returns the exit code.
 pub(super) fn report_error(error: &str, exit_code: u8) -> ExitCode {
-    let error = &without_passwords(
-        error,
-        std::env::args_os().filter_map(|argument| argument.into_string().ok()),
-    );
+    report(error, exit_code, None)
+}
+
+/// Why there is no cluster to test, with the text of the error.
+#[derive(Debug)]
+pub(super) enum NoCluster {
+    /// This machine cannot give nodes their network namespaces.
+    NoNamespaces(String),
+    /// Containers did not become ready.
+    NotReady(String),
+}
+
+impl fmt::Display for NoCluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::NoNamespaces(text) | Self::NotReady(text)) = self;
+        f.write_str(text)
+    }
+}
+
+impl std::error::Error for NoCluster {}
+
+/// Reports the error of a command. If its cluster has not started, CI still gets the files that it has asked for.
+pub(super) fn of_command(error: &anyhow::Error, matches: &ArgMatches) -> ExitCode {
+    let (text, live) = (format!("{error:#}"), error.downcast_ref::<LiveError>());
+    let lacks_namespaces = matches!(error.downcast_ref(), Some(NoCluster::NoNamespaces(_)))
+        || matches!(live, Some(LiveError::SetUp { what, .. }) if *what == NAMESPACES);
+    if let Some((command, given)) = matches.subcommand()
+        && (live.is_some() || error.is::<NoCluster>())
+    {
+        let mut facts = Facts::default();
+        facts.listing(Rank::Decides, &for_display(&text));
+        let answer =
+            Answer::new(Headline::inconclusive("the cluster did not start, or has failed"), facts);
+        CiArgs::write_unless_written(given, command, &answer);
+    }
+    report(&text, Exit::BadInput.code(), lacks_namespaces.then_some("no-namespaces"))
+}
+
+fn for_display(error: &str) -> String {
+    without_passwords(error, std::env::args_os().filter_map(|argument| argument.into_string().ok()))
+}
+
+/// `kind` lets a program tell some errors from the others.
+fn report(error: &str, exit_code: u8, kind: Option<&str>) -> ExitCode {
+    let error = &for_display(error);
     if is_for_programs() {
+        let mut fields = json!({ "message": error, "exit_code": exit_code });
+        if let Some(kind) = kind {
+            fields["kind"] = json!(kind);
+        }
         // If this fails, there is nowhere left to report it.
-        let _ = print_json(&json!({ "error": { "message": error, "exit_code": exit_code } }));
+        let _ = print_json(&json!({ "error": fields }));
     } else {
         print_aside(&format!("quorate: {error}"));
     }
@@ -35,10 +87,7 @@ pub(super) fn of_arguments(error: &clap::Error) -> ExitCode {
         return report_error(&in_short(&error.to_string()), bad_input);
     }
     let text = error.to_string();
-    let hidden = without_passwords(
-        &text,
-        std::env::args_os().filter_map(|argument| argument.into_string().ok()),
-    );
+    let hidden = for_display(&text);
     // clap would print the escape sequences of an argument along with its own colours.
     let is_harmless =
         std::env::args_os().all(|it| !it.to_string_lossy().contains(escape::is_hidden));

@@ -11,7 +11,7 @@ use quorate_knowledge::workloads::{Aspect, RunSpec, Target};
 use quorate_nodes::live::{enter_own_mounts, missing_for_own_disks};
 use quorate_output::report::counted;
 use quorate_runs::campaigns::torture::live::{
-    ISSUE, Limits, LiveCampaign, can_run_in_parallel, cores_per_cluster,
+    Choices, ISSUE, Limits, LiveCampaign, can_run_in_parallel, cores_per_cluster,
 };
 use quorate_runs::campaigns::torture::{CampaignStore, Group, Plan, Row, Tally};
 
@@ -110,6 +110,7 @@ pub(super) fn run(
     store: &mut CampaignStore,
     (tally, rows): (Tally, &mut Vec<Row>),
     (shrink_from, deadline): (Option<Instant>, Option<Instant>),
+    choices: &Choices,
     quiet: bool,
 ) -> Result<Tally> {
     let goes_on = |tally: &Tally| {
@@ -122,7 +123,7 @@ pub(super) fn run(
         plan,
         store,
         rows,
-        Limits { goes_on: &goes_on, deadline },
+        Limits { goes_on: &goes_on, deadline, choices },
         &mut |tally| {
             let found: u64 = tally.groups.iter().map(|group| group.count).sum();
             progress

@@ -1,11 +1,14 @@
 //! `--compose` and `--kubernetes`, which stand for the URL, the helpers and the fault commands of a cluster in containers.
 
+use std::cell::OnceCell;
 use std::io::{self, IsTerminal as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, Error, Result, bail};
+use clap::ArgMatches;
 use clap::Args;
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::escape::shell_word;
@@ -13,9 +16,13 @@ use quorate_harness::support::time::Nanos;
 use quorate_knowledge::cluster::site::Location;
 use quorate_knowledge::databases::live::Existing;
 use quorate_knowledge::workloads::File;
+use quorate_knowledge::workloads::slug;
 use quorate_nodes::live::{Found, Search, current_context};
+use quorate_runs::store::{date, now};
+use quorate_runs::support::fit::fit_line;
 
 use super::connect::TlsArgs;
+use super::failure::NoCluster;
 use super::interrupt::{Interrupt, any_stop};
 
 const START_MAX: Duration = Duration::from_secs(120);
@@ -48,6 +55,44 @@ pub(super) struct ContainerArgs {
     /// without access to the engine's host, as on Docker Desktop or without root.
     #[arg(long, value_name = "IMAGE")]
     helper_image: Option<String>,
+}
+
+/// The time limit of the command, if it has one.
+static TIME_LIMIT: OnceLock<Duration> = OnceLock::new();
+/// Even a command with a shorter time limit waits so long for containers.
+const START_MIN: Duration = Duration::from_secs(30);
+/// The folder for the logs of containers that did not become ready. They are removed, and a command may have no store yet.
+const START_LOGS: &str = "start-logs";
+
+/// Keeps a cluster that never becomes ready from outlasting the time limit of a command.
+pub(super) fn limit_start(matches: &ArgMatches) {
+    let Some((_, given)) = matches.subcommand() else { return };
+    let limit = ["time", "time_limit"].iter().find_map(|id| given.try_get_one::<Nanos>(id).ok()?);
+    if let Some(limit) = limit {
+        TIME_LIMIT.get_or_init(|| Duration::from_nanos(*limit));
+    }
+}
+
+fn usual_start_timeout() -> Duration {
+    TIME_LIMIT.get().map_or(START_MAX, |limit| (*limit).clamp(START_MIN, START_MAX))
+}
+
+/// Saves the logs of containers, and returns the rest of the error: the last line of each, and their folder.
+fn keep_logs(logs: &[(String, String)]) -> String {
+    let dir = Path::new(START_LOGS).join(date(now()).replace([':', '-'], ""));
+    let mut text = String::new();
+    let mut saved = std::fs::create_dir_all(&dir);
+    for (name, log) in logs {
+        saved = saved.and_then(|()| std::fs::write(dir.join(format!("{}.log", slug(name))), log));
+        let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
+        for line in &lines[lines.len().saturating_sub(3)..] {
+            text += &format!("\n  {name}: {}", fit_line(line));
+        }
+    }
+    match saved {
+        Ok(()) => format!("; the logs are in {}, and end with:{text}", dir.display()),
+        Err(error) => format!("; the logs could not be saved ({error}), and end with:{text}"),
+    }
 }
 
 /// Stops what this command has started for its clusters.
@@ -156,7 +201,7 @@ impl ContainerArgs {
             skips_hostname,
             engine: engine.as_deref(),
             may_start: !is_dry_run,
-            start_timeout: start_timeout.map_or(START_MAX, Duration::from_nanos),
+            start_timeout: start_timeout.map_or_else(usual_start_timeout, Duration::from_nanos),
             helper_image: image.as_deref(),
             faults: &faults,
             ..usual(url.as_ref())
@@ -188,7 +233,15 @@ fn find<T>(location: &Location, search: Search<'_>, take: impl FnOnce(&Found) ->
     if matches!(location, Location::Compose(_)) {
         Interrupt::listen()?;
     }
-    let found = search.find(location).map_err(Error::msg).with_context(|| location.to_string())?;
+    let logs = OnceCell::new();
+    let found =
+        search.find(location, &|own| _ = logs.set(keep_logs(own))).map_err(|why| {
+            match logs.get() {
+                Some(logs) => Error::new(NoCluster::NotReady(why + logs)),
+                None => Error::msg(why),
+            }
+        });
+    let found = found.with_context(|| location.to_string())?;
     let taken = take(&found);
     FOUND.lock().unwrap_or_else(PoisonError::into_inner).push(found);
     Ok(taken)

@@ -192,6 +192,8 @@ enum Exit {
     AsExpected,
     NotAsExpected,
     Unknown,
+    /// For `git bisect run`: this commit cannot be tested.
+    Untestable,
     BadInput,
 }
 
@@ -218,6 +220,7 @@ impl Exit {
             Self::AsExpected => 0,
             Self::NotAsExpected => 1,
             Self::Unknown => 2,
+            Self::Untestable => 125,
             Self::BadInput => 254,
         }
     }
@@ -264,7 +267,7 @@ pub fn main() -> ExitCode {
         Ok(Err(error)) if interrupt::was_signalled() => {
             failure::report_error(&format!("interrupted: {error:#}"), Exit::Unknown.code())
         }
-        Ok(Err(error)) => failure::report_error(&format!("{error:#}"), Exit::BadInput.code()),
+        Ok(Err(error)) => failure::of_command(&error, &matches),
         Err(_) => failure::report_error("internal error: this is a bug in quorate", 255),
     }
 }
@@ -272,6 +275,7 @@ pub fn main() -> ExitCode {
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
     Release::check_asked().map_err(anyhow::Error::msg)?;
     files::check_outputs(matches)?;
+    locate::limit_start(matches);
     match command {
         Command::Run(args) => run::run(&args),
         Command::Check(args) => check::check(&args),

@@ -15,7 +15,7 @@ use quorate_output::report::{
     near_misses_facts, scope_facts,
 };
 use quorate_output::view;
-use quorate_runs::answer::{Answer, Facts, Rank};
+use quorate_runs::answer::{Answer, Facts, PUBLISHED, Rank};
 use quorate_runs::campaigns::nightly::{
     Campaign, Change, Concluded, FINDINGS, Night, OfWorkload, Saved, no_time,
 };
@@ -348,6 +348,10 @@ impl Reported {
                 continue;
             };
             facts.code(Rank::Decides, "report", &dir.join("report.html").to_string_lossy());
+            let known = std::fs::read_to_string(dir.join(live::KNOWN_BUGS)).unwrap_or_default();
+            for sentence in known.lines().filter(|_| !filed.contains(&run)) {
+                facts.entry(Rank::Decides, PUBLISHED, sentence);
+            }
             // One text has all findings of its run.
             if filed.contains(&run) {
                 let text = format!(

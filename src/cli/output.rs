@@ -1,8 +1,10 @@
 //! Output: an answer in each view that was asked for, or else text or JSON on standard output.
 
 use std::io;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
-use clap::Args;
+use clap::{ArgMatches, Args};
 use quorate_harness::support::escape;
 use quorate_output::view;
 use quorate_runs::answer::Answer;
@@ -14,6 +16,9 @@ use super::files::{Kind, OutputFile, Provisional};
 use super::next::{self, Next};
 use super::vocabulary::Retyped;
 use super::{Exit, log, print, terminal};
+
+/// Whether this command has written its files for CI.
+static HAS_WRITTEN: AtomicBool = AtomicBool::new(false);
 
 /// What is printed on standard output.
 #[derive(Debug, Clone, Copy, Args)]
@@ -123,8 +128,18 @@ impl CiArgs {
         Provisional::append(self.markdown.as_ref()?, markdown)
     }
 
+    /// Writes the files that the options of a command ask for, unless that command has had an answer of its own.
+    pub(super) fn write_unless_written(given: &ArgMatches, command: &str, answer: &Answer) {
+        let file = |id| given.try_get_one::<OutputFile>(id).ok().flatten().cloned();
+        if !HAS_WRITTEN.load(Relaxed) {
+            let files = Self { details: false, junit: file("junit"), markdown: file("markdown") };
+            files.write_answer((command, "start"), answer);
+        }
+    }
+
     /// Writes the requested files.
     pub(super) fn write(&self, junit: &str, markdown: &str) {
+        HAS_WRITTEN.store(true, Relaxed);
         for (file, text) in [(&self.junit, junit), (&self.markdown, markdown)] {
             if let Some(file) = file {
                 file.write_view(|| text.to_owned());

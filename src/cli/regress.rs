@@ -9,14 +9,16 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::Cancel;
 use quorate_harness::support::sort::StableSort as _;
+use quorate_harness::support::text::notify_once;
 use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::Existing;
 use quorate_knowledge::workloads::{File, Overrides, RunSpec, Target};
 use quorate_output::report::{regressions_answer, regressions_junit};
 use quorate_output::view;
 use quorate_runs::answer::Rank;
 use quorate_runs::campaigns::nightly::{
-    FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
+    FINDINGS, Regression, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
     warn_of_deleted_findings,
 };
 use quorate_runs::campaigns::torture::Plan;
@@ -27,7 +29,8 @@ use serde_json::json;
 
 use super::connect::discover_for_test;
 use super::database::DatabaseArgs;
-use super::interrupt::Interrupt;
+use super::failure::report_error;
+use super::interrupt::{Interrupt, was_signalled};
 use super::locate::ContainerArgs;
 use super::next::Next;
 use super::nights::Nights;
@@ -44,6 +47,10 @@ const EXAMPLES: &str = "Examples:
       the same with the cluster that this workload describes today
   quorate regress findings --like cassandra --read QUORUM --write QUORUM
       the same with other settings of a simulated database
+  quorate regress findings --quick
+      while you work on a fix: a few runs of the faults around each failure
+  git bisect run sh -c 'make || exit 125; quorate regress f.toml --quick --bisect'
+      finds the commit that has brought a bug
 
 A test fails with its first run that fails. It passes after as many runs as
 would almost surely show the unchanged bug. Real nodes then have 8 runs with
@@ -70,7 +77,13 @@ pub(super) struct RegressArgs {
     /// Time limit; tests that it cuts short are inconclusive.
     #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
-    /// Number of parallel runs of a Maelstrom program (default: 1).
+    /// Run only the faults around each failure, and only a few times. A pass is less sure.
+    #[arg(long)]
+    quick: bool,
+    /// Exit as `git bisect run` expects: with 125 if the result is open, or if the cluster does not start.
+    #[arg(long)]
+    bisect: bool,
+    /// Number of parallel runs of real nodes (default: 1; for an experiment or with --quick, as the machine has room).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
     jobs: Option<u16>,
     /// Directory for the histories and logs of real runs that fail.
@@ -158,6 +171,7 @@ impl Suite {
     }
 
     fn add(&mut self, mut test: RegressionTest, runs: (u64, u64), is_required: bool) -> Result<()> {
+        let jobs = self.jobs.or(test.usual_jobs());
         let (path, workload) = (test.path.display().to_string(), &mut test.workload);
         if let Some(Existing { real, .. }) = workload.existing()
             && real.spec.discovered.is_none()
@@ -170,7 +184,7 @@ impl Suite {
                 discovered(test.file.clone()).context(path.clone())?;
             (workload.target, workload.config, workload.node_names) = (target, config, node_names);
         }
-        let jobs = self.jobs.filter(|_| can_run_in_parallel(workload));
+        let jobs = jobs.filter(|_| can_run_in_parallel(workload));
         if let Some(varied) = &mut test.varied {
             live::prepare(slice::from_mut(varied), None, jobs).context(path.clone())?;
         }
@@ -198,7 +212,15 @@ impl Suite {
             progress.describe(|| test.id.clone());
             let live = live.clone().map(|live| LiveCampaign { cancel, ..live });
             let live = live.as_ref().map(|live| (live, dir));
-            let result = results.run(test, *runs, live, cancel, &mut |done| progress.set(done))?;
+            let mut told = 0;
+            let result = results.run(test, *runs, live, cancel, &mut |passed| {
+                progress.set(passed);
+                if passed > told && test.workload.is_real() && !quiet {
+                    told = passed;
+                    let (id, sure) = (&test.id, test.confidence(passed));
+                    notify_once(&format!("{id}: {passed} of {} runs have passed; {sure}", runs.0));
+                }
+            })?;
             result.is_required = *is_required;
             if test.lacks_saved_run {
                 result.headline.text += ", without its saved run, which does not fit the cluster";
@@ -273,6 +295,36 @@ fn expect_as_found(against: &mut [RunSpec], tests: &[RegressionTest]) -> Result<
 
 /// Runs saved findings as regression tests.
 pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
+    let ended = run_tests(args);
+    if !args.bisect {
+        return ended.map(|(exit, _)| exit);
+    }
+    match ended {
+        // A code above 127 ends the search, as Ctrl-C is meant to.
+        _ if was_signalled() => Ok(Exit::BadInput),
+        Ok((Exit::NotAsExpected, tests)) => {
+            let has_its_bug =
+                |test: &Regression| test.headline.exit_code() == 1 && !test.is_other_bug;
+            Ok(if tests.iter().any(has_its_bug) { Exit::NotAsExpected } else { Exit::Untestable })
+        }
+        Ok((Exit::Unknown, _)) => Ok(Exit::Untestable),
+        Ok((exit, _)) => Ok(exit),
+        // Other errors are those of the machine or the arguments, and would be the same for every commit.
+        Err(error)
+            if matches!(
+                error.downcast_ref(),
+                Some(LiveError::Node { .. } | LiveError::Unprepared { .. })
+            ) =>
+        {
+            report_error(&format!("{error:#}"), Exit::Untestable.code());
+            Ok(Exit::Untestable)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// The tests that the options name, and the workloads whose clusters they get.
+fn tests_of(args: &RegressArgs) -> Result<(Tests, Vec<RunSpec>)> {
     let against = args.against.iter().map(|path| discovered(load(path)?));
     let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
     let mut file = File::standard();
@@ -307,8 +359,16 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
             Vec::from_iter(names).join(" or ")
         );
     }
+    Ok((Tests { ready: tests, unreadable }, against))
+}
+
+fn run_tests(args: &RegressArgs) -> Result<(Exit, Vec<Regression>)> {
+    let (Tests { ready, unreadable }, against) = tests_of(args)?;
     let mut suite = Suite { tests: Vec::new(), unreadable, jobs: args.jobs };
-    for test in tests {
+    for mut test in ready {
+        if args.quick {
+            test.make_quick()?;
+        }
         let runs = test.runs_needed();
         suite.add(test, (runs, runs), true)?;
     }
@@ -324,6 +384,10 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
         let hint = "Each test ran the cluster in its own file; --against WORKLOAD or --like DATABASE runs today's cluster instead.";
         answer.facts.paragraph(Rank::Weakens, hint);
     }
+    if args.quick && headline.exit_code() == 0 {
+        let hint = "A quick test can miss the bug. Confirm the fix without --quick.";
+        answer.facts.paragraph(Rank::Weakens, hint);
+    }
     let answer =
         completed(answer, &|line| match results.iter().find_map(|test| test.run.as_ref()) {
             Some(run) => Some(Next::page(run)),
@@ -335,5 +399,6 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
         });
     args.ci.write(&regressions_junit(&results), &view::markdown(&answer));
     let json = || json!({ "version": 1, "headline": headline, "regressions": results });
-    Ok(args.output.print_answer(&answer, args.ci.details, &json)?)
+    let exit = args.output.print_answer(&answer, args.ci.details, &json)?;
+    Ok((exit, results))
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 use quorate_checker::Cancel;
 use quorate_harness::support::escape::shell_path;
 use quorate_harness::support::rng::Seed;
@@ -18,7 +19,8 @@ use quorate_output::report::{counted, detection_power};
 use quorate_runs::campaigns::calibrate::Power;
 use quorate_runs::campaigns::nightly::{About, Campaign, Lock, Night, Profile, ensure_manifest};
 use quorate_runs::campaigns::torture::live::{
-    Impossible, LiveCampaign, impossible_faults, leave_out_impossible_faults,
+    Choices, Impossible, LiveCampaign, activity_names, impossible_faults,
+    leave_out_impossible_faults,
 };
 use quorate_runs::campaigns::torture::{
     self, AssessedRow, CampaignManifest, CampaignStore, Inconclusive, Plan, Shard, Stop,
@@ -110,6 +112,9 @@ pub(super) struct TortureArgs {
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
     #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
+    /// Spend a campaign of real servers on these activities alone (default: all take turns, after a probe).
+    #[arg(long, alias = "activities", value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(activity_names()))]
+    activity: Vec<String>,
     /// Most runs to shrink a finding and to see how often it comes back, within the time limit (default: 12).
     #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
     shrink_runs: Option<u64>,
@@ -194,6 +199,7 @@ impl TortureArgs {
         let real = [
             ("--duration", self.run_time.is_some()),
             ("--shrink-runs", self.shrink_runs.is_some()),
+            ("--activity", !self.activity.is_empty()),
         ];
         if self.target.has_no_faults() && plan.workloads.iter().any(|it| !it.is_real()) {
             bail!(
@@ -201,6 +207,15 @@ impl TortureArgs {
             );
         }
         let are_real = live::are_real(&plan.workloads, &simulated, &real)?;
+        let has_own_faults = |workload: &&RunSpec| !workload.varied.contains(&Aspect::Faults);
+        if let Some(fixed) =
+            plan.workloads.iter().find(has_own_faults).filter(|_| !self.activity.is_empty())
+        {
+            bail!(
+                "--activity chooses the faults, but {} has faults of its own; expected --system or a [server], without a nemesis",
+                fixed.name
+            );
+        }
         are_real.then(|| live::prepare(&mut plan.workloads, self.run_time, self.jobs)).transpose()
     }
 
@@ -298,6 +313,14 @@ impl TortureArgs {
     /// Whether `--fail-fast` ends a campaign with this tally.
     fn ends_at(&self, tally: &Tally) -> bool {
         self.fail_fast && tally.groups.iter().any(|group| group.is_failure)
+    }
+
+    fn choices(&self, about: &About) -> Choices {
+        Choices {
+            activities: self.activity.clone(),
+            has_one_cluster: self.jobs == Some(1),
+            label: about.label.clone(),
+        }
     }
 
     fn jobs(&self) -> usize {
@@ -402,7 +425,8 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         torture::live::pass_on_schedules(archive.dir(), &dir)?;
     }
 
-    let trials = Trials { args, plan: &plan, real, interrupt, begun };
+    let trials =
+        Trials { args, plan: &plan, real, choices: args.choices(&about), interrupt, begun };
     if args.shard.number == 1 {
         suite.add_archive(nights, &plan)?;
         trials.run_regression_tests(&mut suite, &dir)?;
@@ -512,6 +536,7 @@ struct Trials<'a> {
     plan: &'a Plan,
     /// How to run the plan if its nodes are real.
     real: Option<LiveCampaign>,
+    choices: Choices,
     interrupt: Interrupt,
     begun: Instant,
 }
@@ -591,6 +616,7 @@ impl Trials<'_> {
                     store,
                     done,
                     (self.shrink_from(), self.deadline()),
+                    &self.choices,
                     args.outcome.hides_progress(),
                 )
                 .map(|tally| (tally, None))

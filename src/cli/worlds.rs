@@ -1,6 +1,6 @@
 //! Selects the world of a workload, and rejects workloads that the world does not support.
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use quorate_harness::nemesis::Part;
 use quorate_harness::program::Interface;
 use quorate_harness::support::feature::missing_feature;
@@ -9,6 +9,8 @@ use quorate_knowledge::workloads::{LiveSettings, RunSpec, Target};
 use quorate_nodes::live::{enter_user_namespace, is_rootless};
 use quorate_nodes::machine::missing_for_namespaces;
 use quorate_platform::os::{USE_A_CLUSTER, need_linux};
+
+use super::failure::NoCluster::NoNamespaces;
 
 /// The world in which a workload runs.
 pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<WorldKind> {
@@ -36,7 +38,8 @@ pub(super) fn enter_namespace_of_user(workload: &RunSpec, world: Option<WorldKin
         return Ok(());
     }
     if workload.is_real() {
-        need_linux("starting real servers", USE_A_CLUSTER)?;
+        need_linux("starting real servers", USE_A_CLUSTER)
+            .map_err(|why| NoNamespaces(why.to_string()))?;
     }
     need_linux("--world netns", "use --world processes")?;
     if is_rootless() && workload.hazards_to_prepare().lost_unsynced {
@@ -44,7 +47,9 @@ pub(super) fn enter_namespace_of_user(workload: &RunSpec, world: Option<WorldKin
             "power failures and full disks need root, since they mount file systems; all other faults work without it"
         );
     }
-    enter_user_namespace().context("each node needs a network namespace")
+    let entered = enter_user_namespace();
+    Ok(entered
+        .map_err(|why| NoNamespaces(format!("each node needs a network namespace: {why}")))?)
 }
 
 /// Fails if a workload needs something that only the simulator, or another world, supports.

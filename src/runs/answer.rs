@@ -13,6 +13,8 @@ pub const WARNING: &str = "warning";
 pub const NOT_TESTED: &str = "not tested";
 pub const ASSUMES: &str = "assumes";
 pub const FOUND: &str = "found";
+/// The label of a published bug that a finding resembles.
+pub const PUBLISHED: &str = "published";
 pub const FAILURES: &str = "failures";
 
 /// What a fact does for the verdict. Every view has the first two ranks.

@@ -15,6 +15,7 @@ pub mod compat;
 mod error;
 pub mod experiments;
 pub mod judge;
+pub mod known_bugs;
 pub mod life;
 pub mod probe;
 pub mod record;

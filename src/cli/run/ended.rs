@@ -15,8 +15,9 @@ use quorate_output::report::{
     last_faults, outcomes, stored_answer, wrap,
 };
 use quorate_output::view;
-use quorate_runs::answer::{Answer, Facts, Rank};
+use quorate_runs::answer::{Answer, Facts, PUBLISHED, Rank};
 use quorate_runs::judge::{Headline, Mark, checked_as};
+use quorate_runs::known_bugs::{Symptoms, resembled};
 use quorate_runs::life::Checked;
 use quorate_runs::run::{Cut, Run};
 use quorate_runs::store::{RunDir, RunInfo};
@@ -49,6 +50,9 @@ impl Ended<'_> {
         let (story, contexts) =
             extra::attempt("explaining", || Ok(self.causes(checked, &trace))).unwrap_or_default();
         let mut answer = self.answer(checked, &verdict, story.as_ref(), &contexts);
+        let has_crash = checked.timing.service.store.has_excused_crash();
+        let symptoms = Symptoms { has_crash, has_wrong_data: checked.grounds.is_bug };
+        answer.facts.entries(Rank::Decides, PUBLISHED, &resembled(workload, dir.path(), symptoms));
         // Every later view of this run, such as its page, shows these facts.
         verdict.facts = answer.facts.essential();
         extra::attempt("writing", || verdict.save(dir));
@@ -211,7 +215,12 @@ impl Ended<'_> {
         let result = of_page.as_ref().unwrap_or(stored);
         args.write_for_ci(workload, result);
         if args.keep.record_only || workload.own_server().is_none() {
-            stored.caveats.warnings.iter().for_each(|warning| warn_once(warning));
+            let known = resembled(
+                workload,
+                dir.path(),
+                Symptoms { has_crash: true, has_wrong_data: false },
+            );
+            stored.caveats.warnings.iter().chain(&known).for_each(|warning| warn_once(warning));
             return Err(error).with_context(|| format!("the history recorded so far is in {path}"));
         }
         let mut answer = stored_answer(result);

@@ -13,7 +13,8 @@ use quorate_harness::support::text::warn_once;
 use quorate_harness::world::servers::Replica;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::internals::{
-    CampaignScale, Internals, Rollover, ServerSetting, SnapshotTransfer, pending,
+    ActivityKind, CampaignScale, Internals, KnownBug, LoggedActivity, Rollover, ServerSetting,
+    SnapshotTransfer, pending,
 };
 use quorate_knowledge::databases::live::capabilities::{
     Done, Maintain, MemberRequest, Members, Replicas,
@@ -30,6 +31,60 @@ const USUAL_CATCH_UP: u64 = 5000;
 /// The entries that may wait in a connection, and reach an isolated member once its links work again.
 const IN_FLIGHT: u64 = 1500;
 const APPLYING_SNAPSHOT: &str = "\"applying snapshot\"";
+
+/// A member that starts sends this through the log, so it has applied all earlier entries by then.
+const PUBLISHED: &str = "published local member";
+
+const KNOWN_BUGS: &[KnownBug] = &[
+    KnownBug {
+        name: "etcd #17780",
+        about: "a kill during a compaction lowers the revision",
+        url: "https://github.com/etcd-io/etcd/issues/17780",
+        versions: [&[], &[3, 5, 14]],
+        is_crash: false,
+        logged: &["resume scheduled compaction"],
+    },
+    KnownBug {
+        name: "etcd #14685",
+        about: "a member that is killed during a defragmentation applies log entries again",
+        url: "https://github.com/etcd-io/etcd/pull/14685",
+        versions: [&[3, 5], &[3, 5, 6]],
+        is_crash: false,
+        logged: &["(nemesis) crash", "\"defragmenting\""],
+    },
+    KnownBug {
+        name: "etcd #20271",
+        about: "a defragmentation replaces a snapshot that has just arrived",
+        url: "https://github.com/etcd-io/etcd/issues/20271",
+        versions: [&[], &[3, 5, 23]],
+        is_crash: false,
+        logged: &["\"defragmenting\"", "\"applying snapshot\""],
+    },
+    KnownBug {
+        name: "etcd #13766",
+        about: "a member that is killed skips a log entry",
+        url: "https://github.com/etcd-io/etcd/issues/13766",
+        versions: [&[3, 5], &[3, 5, 3]],
+        is_crash: false,
+        logged: &["(nemesis) crash"],
+    },
+    KnownBug {
+        name: "etcd #14370",
+        about: "a single-node cluster acknowledges a write before it is synced to disk",
+        url: "https://github.com/etcd-io/etcd/issues/14370",
+        versions: [&[], &[3, 5, 5]],
+        is_crash: false,
+        logged: &["(nemesis) crash", "started as single-node"],
+    },
+    KnownBug {
+        name: "etcd #18810",
+        about: "a full disk during a defragmentation crashes a member",
+        url: "https://github.com/etcd-io/etcd/issues/18810",
+        versions: [&[], &[3, 5, 17]],
+        is_crash: true,
+        logged: &["\"defragmenting\"", "no space left", "nil pointer"],
+    },
+];
 
 pub(crate) const INTERNALS: Internals = Internals {
     // The pages of the database itself have no checksums.
@@ -87,6 +142,39 @@ pub(crate) const INTERNALS: Internals = Internals {
         "Clients use the JSON gateway. A read is a `Range` of one key, a write a `Put`, and a delete a `DeleteRange`. A compare-and-set and a batch are each one `Txn`. A version is a `mod_revision`.".to_owned()
     },
     short_timeouts: Some((&[("heartbeat-interval", "25"), ("election-timeout", "250")], 450)),
+    logged_activities: &[
+        LoggedActivity {
+            kind: ActivityKind::CatchUp,
+            begins: &["elected leader"],
+            ends: &[PUBLISHED],
+        },
+        LoggedActivity {
+            kind: ActivityKind::SnapshotTransfer,
+            begins: &["receiving database snapshot", APPLYING_SNAPSHOT],
+            ends: &["\"applied snapshot\""],
+        },
+        LoggedActivity {
+            kind: ActivityKind::Recovery,
+            begins: &["starting an etcd server"],
+            ends: &[PUBLISHED],
+        },
+        LoggedActivity {
+            kind: ActivityKind::Election,
+            begins: &["is starting a new election"],
+            ends: &["became leader"],
+        },
+        LoggedActivity {
+            kind: ActivityKind::Maintenance(Maintenance::Compact),
+            begins: &["compact tree index"],
+            ends: &["finished scheduled compaction"],
+        },
+        LoggedActivity {
+            kind: ActivityKind::Maintenance(Maintenance::Defragment),
+            begins: &["\"starting defragment\""],
+            ends: &["finished defragment"],
+        },
+    ],
+    known_bugs: KNOWN_BUGS,
     campaign: Some(CampaignScale { slowness: 1, failover: 1600, cores: 1 }),
     ..Internals::UNKNOWN
 };

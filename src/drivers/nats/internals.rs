@@ -11,7 +11,8 @@ use quorate_harness::support::time::SECOND;
 use quorate_harness::world::servers::Replica;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::internals::{
-    CampaignScale, Internals, Rollover, ServerSetting, SnapshotTransfer, pending,
+    ActivityKind, CampaignScale, Internals, KnownBug, LoggedActivity, Rollover, ServerSetting,
+    SnapshotTransfer, pending,
 };
 use quorate_knowledge::databases::live::capabilities::{Maintain, MemberRequest, Replicas};
 use quorate_knowledge::databases::live::{Cluster, Pending};
@@ -28,6 +29,33 @@ use super::{
 const STEP_DOWNS_MAX: u32 = 6;
 const LOOKS: u32 = 12;
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+const KNOWN_BUGS: &[KnownBug] = &[
+    KnownBug {
+        name: "NATS #7549",
+        about: "a damaged block file on a minority of the nodes loses writes",
+        url: "https://github.com/nats-io/nats-server/issues/7549",
+        versions: [&[], &[]],
+        is_crash: false,
+        logged: &["quorate: * KV_quorate/msgs"],
+    },
+    KnownBug {
+        name: "NATS #7556",
+        about: "damaged snapshots delete a stream",
+        url: "https://github.com/nats-io/nats-server/issues/7556",
+        versions: [&[], &[]],
+        is_crash: false,
+        logged: &["quorate: * snapshots/snap"],
+    },
+    KnownBug {
+        name: "NATS #6888",
+        about: "killing nodes loses a whole stream",
+        url: "https://github.com/nats-io/nats-server/issues/6888",
+        versions: [&[2, 10, 20], &[2, 10, 23]],
+        is_crash: false,
+        logged: &["(nemesis) crash"],
+    },
+];
 
 pub(crate) const INTERNALS: Internals = Internals {
     checksummed_files: &["KV_quorate/msgs/*.blk", "_js_/*/msgs/*.blk", "snapshots/snap.*"],
@@ -57,6 +85,12 @@ pub(crate) const INTERNALS: Internals = Internals {
             bucket::config_with(bucket::replicas_of(real.spec(), nodes.into()))
         )
     },
+    logged_activities: &[LoggedActivity {
+        kind: ActivityKind::Recovery,
+        begins: &["Starting restore for stream"],
+        ends: &["new stream leader"],
+    }],
+    known_bugs: KNOWN_BUGS,
     campaign: Some(CampaignScale { slowness: 2, failover: 5500, cores: 1 }),
     refusal: Some("Stream create failed for '$G > KV_quorate': raft: snapshot corrupt"),
     ..Internals::UNKNOWN

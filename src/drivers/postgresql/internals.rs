@@ -7,7 +7,9 @@ use quorate_harness::nemesis::Maintenance;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::world::servers::Replica;
 use quorate_knowledge::cluster::spec::ClusterSpec;
-use quorate_knowledge::databases::internals::{CampaignScale, Internals, Rollover, ServerSetting};
+use quorate_knowledge::databases::internals::{
+    CampaignScale, Internals, KnownBug, Rollover, ServerSetting,
+};
 use quorate_knowledge::databases::live::capabilities::{Maintain, MemberRequest, Replicas};
 use quorate_knowledge::databases::live::{Cluster, Pending};
 use quorate_platform::process::Signal;
@@ -16,6 +18,25 @@ use super::{LOCAL, OFF, PRIMARY_NODE, PostgreSql, ask_once};
 
 /// Unlike the other settings, it is an option of `initdb`.
 pub(super) const SEGMENT_SIZE: &str = "wal_segment_size";
+
+const KNOWN_BUGS: &[KnownBug] = &[
+    KnownBug {
+        name: "the bug that Jepsen found in 12.3",
+        about: "transactions commit under SERIALIZABLE although they have no serial order",
+        url: "https://jepsen.io/analyses/postgresql-12.3",
+        versions: [&[12], &[12, 4]],
+        is_crash: false,
+        logged: &[],
+    },
+    KnownBug {
+        name: "a bug that 13.5 has fixed",
+        about: "a primary overwrites a part of its log that it has already sent",
+        url: "https://www.postgresql.org/docs/13/release-13-5.html",
+        versions: [&[13], &[13, 5]],
+        is_crash: false,
+        logged: &["(nemesis) crash", "contrecord"],
+    },
+];
 
 pub(crate) const INTERNALS: Internals = Internals {
     has_data_per_major: true,
@@ -62,6 +83,7 @@ pub(crate) const INTERNALS: Internals = Internals {
     requests: |_, _| {
         "A register is a row of the table `quorate_registers`, and each operation on it is one prepared statement. The fault `compact` is `VACUUM`, and `defragment` is `VACUUM FULL`, both always on the primary. `snapshot` is `CHECKPOINT`.".to_owned()
     },
+    known_bugs: KNOWN_BUGS,
     campaign: Some(CampaignScale { slowness: 1, failover: 1000, cores: 1 }),
     ..Internals::UNKNOWN
 };

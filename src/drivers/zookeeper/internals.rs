@@ -7,7 +7,8 @@ use std::sync::Arc;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::world::servers::Replica;
 use quorate_knowledge::databases::internals::{
-    CampaignScale, FalseAlarms, Internals, Rollover, ServerSetting, SnapshotTransfer, pending,
+    ActivityKind, CampaignScale, FalseAlarms, Internals, KnownBug, LoggedActivity, Rollover,
+    ServerSetting, SnapshotTransfer, pending,
 };
 use quorate_knowledge::databases::live::capabilities::{Done, Members, Replicas};
 use quorate_knowledge::databases::live::{Cluster, Pending};
@@ -17,6 +18,43 @@ use super::wire::Ask;
 use super::{CLIENTS, ZooKeeper, server_id, server_line, znodes};
 
 const GETTING_SNAPSHOT: &str = "Getting a snapshot from leader";
+
+const UP_TO_DATE: &str = "Learner received UPTODATE";
+
+const KNOWN_BUGS: &[KnownBug] = &[
+    KnownBug {
+        name: "ZOOKEEPER-2846",
+        about: "a leader sends a follower a log with a gap",
+        url: "https://github.com/apache/zookeeper/pull/314",
+        versions: [&[], &[]],
+        is_crash: false,
+        logged: &["Use txnlog and committedLog", "Getting a snapshot from leader"],
+    },
+    KnownBug {
+        name: "ZOOKEEPER-2354",
+        about: "a follower that is killed while it joins a new leader never starts again",
+        url: "https://github.com/apache/zookeeper/pull/1109",
+        versions: [&[], &[]],
+        is_crash: true,
+        logged: &["is older than the last zxid"],
+    },
+    KnownBug {
+        name: "ZOOKEEPER-4269",
+        about: "a server that fails while it changes its epoch never starts again",
+        url: "https://github.com/apache/zookeeper/pull/1664",
+        versions: [&[], &[3, 6, 4]],
+        is_crash: true,
+        logged: &["is less than the current epoch"],
+    },
+    KnownBug {
+        name: "ZooKeeper #2152",
+        about: "a restarted server applies the transactions of an interrupted catch-up",
+        url: "https://github.com/apache/zookeeper/pull/2152",
+        versions: [&[], &[3, 9, 3]],
+        is_crash: false,
+        logged: &["(nemesis) crash", "First digest mismatch on txn"],
+    },
+];
 
 pub(crate) const INTERNALS: Internals = Internals {
     checksummed_files: &["version-2/log.*", "version-2/snapshot.*"],
@@ -98,6 +136,33 @@ pub(crate) const INTERNALS: Internals = Internals {
         ],
         1100,
     )),
+    logged_activities: &[
+        LoggedActivity {
+            kind: ActivityKind::CatchUp,
+            begins: &[
+                "Getting a diff from the leader",
+                "Truncating log to get in sync",
+                GETTING_SNAPSHOT,
+            ],
+            ends: &[UP_TO_DATE],
+        },
+        LoggedActivity {
+            kind: ActivityKind::SnapshotTransfer,
+            begins: &[GETTING_SNAPSHOT],
+            ends: &[UP_TO_DATE],
+        },
+        LoggedActivity {
+            kind: ActivityKind::Recovery,
+            begins: &["Reading snapshot"],
+            ends: &[UP_TO_DATE, "leading - broadcast"],
+        },
+        LoggedActivity {
+            kind: ActivityKind::Election,
+            begins: &["QuorumPeer - LOOKING"],
+            ends: &[UP_TO_DATE, "leading - broadcast"],
+        },
+    ],
+    known_bugs: KNOWN_BUGS,
     campaign: Some(CampaignScale { slowness: 2, failover: 3400, cores: 1 }),
     ..Internals::UNKNOWN
 };

@@ -264,10 +264,19 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
         text += "reconfigEnabled=true\nstandaloneEnabled=false\nskipACL=yes\n";
     }
     for (name, value) in &cluster.spec().server_settings {
-        let others = text.split_inclusive('\n').filter(|line| line.split('=').next() != Some(name));
-        text = format!("{}{name}={value}\n", others.collect::<String>());
+        text += &format!("{name}={value}\n");
     }
+    let text = last_of_each(&text);
     cluster.ids().fold(text, |text, node| text + &server_line(cluster, node) + "\n")
+}
+
+/// The server takes the last value of a setting. The others would only confuse whoever reads the file.
+fn last_of_each(settings: &str) -> String {
+    let lines: Vec<&str> = settings.split_inclusive('\n').collect();
+    let name = |line: &str| line.split('=').next().map(str::to_owned);
+    let is_last =
+        |place: &usize| lines[place + 1..].iter().all(|later| name(later) != name(lines[*place]));
+    (0..lines.len()).filter(is_last).map(|place| lines[place]).collect()
 }
 
 /// The position of a server changes if one before it leaves, but its address does not.

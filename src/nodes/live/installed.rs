@@ -69,6 +69,8 @@ const MAX_WAIT: Duration = Duration::from_millis(500);
 const COMMAND_MAX: Duration = Duration::from_secs(5);
 /// Timeout of a membership change, and the least timeout of the cluster setup.
 const CHANGE: Duration = Duration::from_secs(20);
+/// A node that has been awaited for this long is mentioned if the run is stopped.
+const START_NOTED: Duration = Duration::from_secs(5);
 /// Polling interval for nodes that are not ready yet.
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
@@ -181,7 +183,7 @@ impl Installed {
         let dir = place.dir.canonicalize().map_err(no_dir)?;
         let set_up = |what| move |error| LiveError::SetUp { what, error };
         let netns = Netns::start(names.len() as u16, network.loss);
-        let netns = netns.map_err(set_up("network namespaces"))?;
+        let netns = netns.map_err(set_up(super::NAMESPACES))?;
         let delays = Delays::new(names.len() as u16, network, real.spec.delays_links);
         let cluster = Arc::new(cluster_of(real, names, &netns, &dir));
         write_hosts(&cluster, &dir).map_err(set_up("the hosts file"))?;
@@ -376,10 +378,20 @@ impl Installed {
         id: NodeId,
         attempt: impl Fn(&mut Self) -> Result<Result<(), String>, LiveError>,
     ) -> Result<(), LiveError> {
-        let (deadline, mut waiting) = (Instant::now() + self.max_wait, Waiting::begin());
+        let (begun, mut last) = (Instant::now(), None);
+        let (deadline, mut waiting) = (begun + self.max_wait, Waiting::begin());
         loop {
             self.failure().map_or(Ok(()), Err)?;
-            LiveError::if_interrupted(self.cancel)?;
+            LiveError::if_interrupted(self.cancel).inspect_err(|_| {
+                // A time limit may end the wait first, and would hide why no run has begun.
+                if let Some(why) = last.as_ref().filter(|_| begun.elapsed() > START_NOTED) {
+                    let (node, logs) = (&self.cluster.node(id).name, self.dir.join(LOGS));
+                    tracing::warn!(
+                        "{node} never became ready: {why}; its log is in {}",
+                        logs.display()
+                    );
+                }
+            })?;
             match attempt(self)? {
                 Ok(()) => return Ok(()),
                 Err(why) if Instant::now() > deadline => {
@@ -389,6 +401,7 @@ impl Installed {
                 }
                 Err(why) => {
                     waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why);
+                    last = Some(why);
                 }
             }
             sleep(ASK_EVERY);

@@ -20,6 +20,8 @@ pub const MERGED_LOG: &str = "merged.log";
 /// The sources of Quorate's own lines. No file of a node has such a name.
 pub const NEMESIS: &str = "(nemesis)";
 pub const LEADER: &str = "(leader)";
+/// The end of the line with which Quorate notes a kill in the log of a node, if that kill has waited for a moment.
+pub const TIMED_KILL: &str = "the timed kill has struck";
 /// A line is stamped about this long after it was written, unless the machine is overloaded.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// Further logs appear seldom, so the directory is only read at every so many looks.

@@ -79,7 +79,7 @@ pub use installed::can_slow_disks;
 pub use kept::ClusterSlot;
 pub use links::Links;
 pub use maelstrom::{Fate, LoggedMessage, MESSAGE_LOG};
-pub use merged_log::{LEADER, LogLine, MERGED_LOG, NEMESIS};
+pub use merged_log::{LEADER, LogLine, MERGED_LOG, NEMESIS, TIMED_KILL};
 pub use power::{enter_own_mounts, has_own_mounts, missing_for_own_disks};
 pub use remote::RemoteSettings;
 pub(crate) use rootless::try_user_namespace;
@@ -88,6 +88,8 @@ pub use testbed::Testbed;
 
 /// The directory of the nodes' disks, relative to the run directory.
 pub const DISKS: &str = "disks";
+/// What a run cannot set up on a machine without the right to create them.
+pub const NAMESPACES: &str = "network namespaces";
 /// The longest wait before polling for other work.
 const PULSE: Nanos = 20 * MILLISECOND;
 

@@ -231,9 +231,8 @@ impl<'p> Driver<'p> {
         self.replies()
     }
 
-    /// Whether one of these requests succeeds without waiting for a timeout. The others are left to themselves.
-    pub(super) fn succeeds_soon(&mut self, requests: Vec<Request>) -> Result<bool, Stop> {
-        self.send(requests)?;
+    /// The replies that come without the wait for a timeout. The other operations in flight are left to themselves.
+    pub(super) fn prompt_replies(&mut self) -> Result<Vec<Reply>, Stop> {
         let until = self.now() + self.plan.expiry;
         while self.in_flight > 0 && self.now() < until {
             self.wait(until)?;
@@ -241,7 +240,7 @@ impl<'p> Driver<'p> {
         if std::mem::take(&mut self.in_flight) > 0 {
             self.abandoned_before = self.now();
         }
-        Ok(std::mem::take(&mut self.replies).iter().any(Reply::is_ok))
+        Ok(std::mem::take(&mut self.replies))
     }
 
     /// Sends each request as soon as fewer than `width` are in flight.

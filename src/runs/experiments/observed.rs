@@ -128,6 +128,13 @@ pub(crate) struct MeasuredQuorums {
     pub(crate) w: u16,
 }
 
+impl MeasuredQuorums {
+    /// Each success is a proof, so of two measurements the smaller sizes count.
+    pub(crate) fn smaller(self, other: Self) -> Self {
+        Self { n: self.n, r: self.r.min(other.r), w: self.w.min(other.w) }
+    }
+}
+
 impl std::fmt::Display for MeasuredQuorums {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "R = {} and W = {} of {}", self.r, self.w, self.n)

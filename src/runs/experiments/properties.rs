@@ -212,12 +212,8 @@ fn lease(driver: &mut Driver<'_>, attempt: usize) -> Observed {
     driver.sleep(driver.plan.settling / 2)?;
     driver.end_faults()?;
     // The race is over soon. The first attempt has shown what the leader does after its timeouts.
-    if attempt > 0 {
-        driver.sleep(driver.plan.expiry / 2)?;
-        driver.heal()?;
-    }
-    let stale =
-        driver.replies()?.into_iter().find(|read| read.is_ok() && is_stale(read, &old, &new));
+    let replies = if attempt == 0 { driver.replies()? } else { driver.prompt_replies()? };
+    let stale = replies.into_iter().find(|read| read.is_ok() && is_stale(read, &old, &new));
     Ok(stale.map_or(Observation::Held, |read| {
         let (leader, others, key) = (driver.name(leader), as_set(&driver.names(&others)), read.request.key);
         Observation::Violated(format!(

@@ -108,7 +108,8 @@ pub(super) fn needed(driver: &mut Driver<'_>) -> Result<[usize; 2], Stop> {
                 !driver.insist(round)?.is_empty()
             } else {
                 let requests = round(driver);
-                driver.succeeds_soon(requests)?
+                driver.send(requests)?;
+                driver.prompt_replies()?.iter().any(Reply::is_ok)
             };
             if has_succeeded {
                 *size = running.len();

@@ -79,6 +79,12 @@ pub struct StoreEvidence {
     pub(crate) quorums: Option<crate::experiments::MeasuredQuorums>,
 }
 
+impl StoreEvidence {
+    pub fn has_excused_crash(&self) -> bool {
+        !self.excused_crashes.is_empty()
+    }
+}
+
 /// By the position of the invocation of a successful operation.
 pub(crate) type ReplicasByCall = FxHashMap<u32, Replicas>;
 

@@ -16,6 +16,12 @@ pub struct CuedStep {
 }
 
 impl CuedStep {
+    /// The nodes that the step before it has hit.
+    #[doc(hidden)]
+    pub fn hit_before(&self) -> NodeSet {
+        self.earlier.last().copied().unwrap_or(NodeSet::EMPTY)
+    }
+
     /// Whether a node has a role in this sequence. While no leader is known, any node may be it.
     pub fn has_role(&self, node: NodeId, role: NodeRole, leader: Option<NodeId>) -> bool {
         let first = self.earlier.first().copied().unwrap_or(NodeSet::EMPTY);

@@ -30,6 +30,10 @@ pub struct Internals {
     pub snapshot_transfer: Option<SnapshotTransfer>,
     /// How its log moves on to another file.
     pub rollover: Option<Rollover>,
+    /// The activities whose beginning and end its log shows.
+    pub logged_activities: &'static [LoggedActivity],
+    /// Its published bugs that a run can show.
+    pub known_bugs: &'static [KnownBug],
     /// Settings with which even a small compaction takes several steps.
     pub compaction_settings: Settings,
     /// Whether no other node takes over from a leader that has failed.
@@ -87,6 +91,42 @@ pub struct Rollover {
     pub settings: Settings,
 }
 
+/// What a fault makes servers do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ActivityKind {
+    /// A node that was away gets what it has missed.
+    CatchUp,
+    /// The same, by a snapshot.
+    SnapshotTransfer,
+    /// Nodes that were all killed read their files, and form a cluster again.
+    Recovery,
+    Election,
+    Maintenance(Maintenance),
+}
+
+/// Each list has parts of lines that a node logs, of which any one suffices.
+#[derive(Debug, Clone, Copy)]
+pub struct LoggedActivity {
+    pub kind: ActivityKind,
+    pub begins: &'static [&'static str],
+    pub ends: &'static [&'static str],
+}
+
+/// A published bug, and the signs by which a failed run resembles it.
+#[derive(Debug, Clone, Copy)]
+pub struct KnownBug {
+    /// Its name in the tracker of the system, and what happens, as a clause.
+    pub name: &'static str,
+    pub about: &'static str,
+    pub url: &'static str,
+    /// The first version that has it, and the first that has not. Each is empty if it is not known.
+    pub versions: [&'static [u32]; 2],
+    /// Whether a node exits. Otherwise, clients or the comparison of the replicas see wrong data.
+    pub is_crash: bool,
+    /// Parts of lines of the merged log, which has the faults too. All of them have to be there. ` * ` stands for any text.
+    pub logged: &'static [&'static str],
+}
+
 /// A phase in which a healthy server may report corruption. Each field has parts of lines of its log.
 #[derive(Debug, Clone, Copy)]
 pub struct FalseAlarms {
@@ -132,6 +172,8 @@ impl Internals {
         moments: &[],
         snapshot_transfer: None,
         rollover: None,
+        logged_activities: &[],
+        known_bugs: &[],
         compaction_settings: &[],
         has_fixed_leader: false,
         show_version: |version| version.to_string(),

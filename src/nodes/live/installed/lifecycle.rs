@@ -276,7 +276,7 @@ impl Installed {
         node.lifecycle.is_struck = fired.is_some();
         node.stop();
         if node.lifecycle.is_struck {
-            let _ = node.note("the timed kill has struck");
+            let _ = node.note(crate::live::TIMED_KILL);
         }
         if loses_power {
             self.lose_power(id)?;

@@ -5,25 +5,28 @@
 
 mod read;
 
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
-use std::thread;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use anyhow::{Context, Result, bail};
 use quorate_checker::{Anomaly, Assessment, Cancel, Conclusion, Gap, Tolerance};
 use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
-use quorate_harness::support::wording::counted;
-use quorate_knowledge::workloads::{Caveats, Expectation, File, RunSpec};
+use quorate_harness::support::wording::{counted, percent};
+use quorate_knowledge::workloads::{Caveats, Expectation, Experiments, File, RunSpec};
 use serde::{Deserialize, Serialize};
 
 use super::examine::{Effort, Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
 use super::{remove, write_json};
 use crate::campaigns::listed;
-use crate::campaigns::torture::live::{LiveCampaign, Repeats, draw_turn};
+use crate::campaigns::torture::live::{LiveCampaign, NODE_FAILURE, Repeats, draw_turn};
 use crate::campaigns::torture::{AssessedRow, CaveatsOfRuns, Row, Search, reproduction, run_trial};
 use crate::judge::Headline;
+use crate::support::side_by_side;
 
 pub use self::read::{Tests, Unreadable};
 
@@ -31,6 +34,12 @@ pub use self::read::{Tests, Unreadable};
 const REAL_RUNS_MIN: u64 = 3;
 /// The runs of real nodes with other faults: enough for each aim of a workload, or for the common activities.
 const VARIED_RUNS: u64 = 8;
+/// The fewest and the most runs of a quick test on real nodes, and the chance to show the bug that it aims at.
+const QUICK_RUNS: (u64, u64) = (2, 6);
+const QUICK_CHANCE: f64 = 0.9;
+/// How likely a run is to show a bug if that was not measured: for any workload, and for an experiment.
+const ASSUMED_RATE: f64 = 0.5;
+const ASSUMED_RATE_OF_EXPERIMENT: f64 = 0.8;
 /// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
 const SIMULATED_RUNS: (u64, u64) = (20, 1000);
 /// The most runs that are started for each conclusive one. Some variants of every workload test nothing.
@@ -64,6 +73,11 @@ pub struct RegressionTest {
     shows: Option<Expectation>,
     /// Whether the run that failed is left out, because it does not fit the cluster any more.
     pub lacks_saved_run: bool,
+    is_quick: bool,
+}
+
+fn is_experiment(workload: &RunSpec) -> bool {
+    matches!(workload.lifecycle.experiments, Some(Experiments::Only(_)))
 }
 
 /// The result of a regression test.
@@ -80,6 +94,9 @@ pub struct Regression {
     pub seconds: f64,
     /// Whether a campaign is inconclusive if this test is.
     pub is_required: bool,
+    /// Whether it has failed by a crash that is not its finding, or without the crash that is.
+    #[serde(skip)]
+    pub is_other_bug: bool,
     /// The counterexample, if it failed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub counterexample: String,
@@ -179,6 +196,13 @@ impl RegressionTest {
     /// How likely a run is to show the unchanged bug. The runs of a campaign had other workloads, so repeats of this one say more.
     fn rate(&self) -> Option<f64> {
         let finding = &self.saved.as_ref()?.finding;
+        let has_repeats = finding.repeats.is_some_and(|repeats| repeats.runs >= REAL_RUNS_MIN);
+        // The share of a campaign's runs says nothing about a workload that only has the faults of the failure.
+        if !has_repeats
+            && (is_experiment(&self.workload) || self.is_quick && self.workload.is_real())
+        {
+            return None;
+        }
         let of_campaign = cautious_rate(finding.failures.max(1), finding.runs.max(1));
         Some(match finding.repeats.filter(|_| !self.lacks_saved_run) {
             Some(Repeats { failures: 0, runs }) => of_campaign.min(cautious_rate(1, runs + 1)),
@@ -192,12 +216,39 @@ impl RegressionTest {
     /// The number of runs that a pass needs: as many as would show the unchanged bug with 99 % confidence, and those with
     /// other faults.
     pub fn runs_needed(&self) -> u64 {
-        let runs = trials_for_99_percent(self.rate().unwrap_or(0.5)).expect("the rate is above 0");
-        if self.workload.is_real() {
-            runs.max(REAL_RUNS_MIN) + self.varied_runs()
-        } else {
-            runs.clamp(SIMULATED_RUNS.0, SIMULATED_RUNS.1)
+        let rate = self.rate().unwrap_or(self.assumed_rate());
+        let runs = trials_for_99_percent(rate).expect("the rate is above 0");
+        match (self.workload.is_real(), self.is_quick) {
+            (true, false) => runs.max(REAL_RUNS_MIN) + self.varied_runs(),
+            (true, true) => (QUICK_RUNS.0..QUICK_RUNS.1)
+                .find(|runs| at_least_once(rate, *runs) >= QUICK_CHANCE)
+                .unwrap_or(QUICK_RUNS.1),
+            (false, false) => runs.clamp(SIMULATED_RUNS.0, SIMULATED_RUNS.1),
+            (false, true) => SIMULATED_RUNS.0,
         }
+    }
+
+    fn assumed_rate(&self) -> f64 {
+        if is_experiment(&self.workload) { ASSUMED_RATE_OF_EXPERIMENT } else { ASSUMED_RATE }
+    }
+
+    /// How sure it is after so many runs have passed, as a clause.
+    pub fn confidence(&self, passed: u64) -> String {
+        let rate = self.rate().unwrap_or(self.assumed_rate());
+        // Runs with other faults have no known rate.
+        let counted = passed.min(self.runs_needed() - self.varied_runs());
+        let chance = (at_least_once(rate, counted) * 100.0).floor().min(99.0) / 100.0;
+        let assumption = format!(", if {} of such runs show it", percent(rate, 0));
+        let assumption = if self.rate().is_some() { "" } else { &assumption };
+        format!(
+            "the unchanged bug would have shown with a chance of {}{assumption}",
+            percent(chance, 0)
+        )
+    }
+
+    /// The runs that it can have at once, if the machine has room and the user has not chosen a number.
+    pub fn usual_jobs(&self) -> Option<u16> {
+        (is_experiment(&self.workload) || self.is_quick).then(|| self.runs_needed().min(12) as u16)
     }
 
     /// A fix may only stop the saved faults from showing the bug, so the last runs have others.
@@ -327,18 +378,27 @@ impl RegressionTest {
             let planned: Vec<_> = (begun..begun + jobs).map(plan).collect();
             begun += jobs;
             planned.iter().try_for_each(|(_, dir)| remove(dir))?;
-            let results: Vec<_> = thread::scope(|scope| {
-                let threads: Vec<_> = planned
-                    .iter()
-                    .map(|((workload, seed), dir)| scope.spawn(|| live.run(workload, *seed, dir)))
-                    .collect();
-                threads
-                    .into_iter()
-                    .map(|it| it.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-                    .collect()
+            let (passed, has_failed) = (AtomicU64::new(done.passed), AtomicBool::new(false));
+            let work = |((workload, seed), dir): &((RunSpec, Seed), PathBuf),
+                        on_start: &dyn Fn()| {
+                let run = live.run_on(None, (workload, *seed), dir, on_start)?;
+                match &run {
+                    Some(run) if self.fails(&run.row) => has_failed.store(true, Relaxed),
+                    Some(run) if run.row.inconclusive.is_none() => _ = passed.fetch_add(1, Relaxed),
+                    _ => {}
+                }
+                Ok(run)
+            };
+            let watch = RefCell::new(&mut *watch);
+            let results = side_by_side::start_each(&planned, live.jobs, &work, &|_| {
+                let goes_on = !has_failed.load(Relaxed);
+                if goes_on {
+                    watch.borrow_mut()(passed.load(Relaxed));
+                }
+                goes_on && !live.cancel.is_requested()
             });
             for (result, ((workload, seed), dir)) in results.into_iter().zip(planned) {
-                let run = result?;
+                let run = result.transpose()?.flatten();
                 if let Some(run) = &run {
                     done.caveats.add(&run.row);
                 }
@@ -356,7 +416,6 @@ impl RegressionTest {
                     }
                 }
             }
-            watch(done.passed);
         }
         Ok(())
     }
@@ -428,6 +487,12 @@ impl Regressions {
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
         let chance =
             test.rate().filter(|_| failure.is_none()).map(|rate| at_least_once(rate, done));
+        let is_other_bug =
+            own.zip(failure.as_ref()).is_some_and(|(own, Observed { signature, .. })| {
+                let has_crash =
+                    [&own.anomaly, &signature.anomaly].contains(&&NODE_FAILURE.to_owned());
+                has_crash && (&own.anomaly, &own.detail) != (&signature.anomaly, &signature.detail)
+            });
         let headline = match &mut failure {
             Some(Observed { signature, failures, .. }) => {
                 failures.clear();
@@ -447,10 +512,12 @@ impl Regressions {
                         .varied
                         .as_ref()
                         .map(|_| format!(", {VARIED_RUNS} of them with other faults"));
-                    Headline::passed(
-                        pass,
-                        format!("passed {}{}", counted(done, "run"), varied.unwrap_or_default()),
-                    )
+                    let mut text =
+                        format!("passed {}{}", counted(done, "run"), varied.unwrap_or_default());
+                    if test.is_quick {
+                        text += &format!(" of a quick test, in which {}", test.confidence(done));
+                    }
+                    Headline::passed(pass, text)
                 }
                 Conclusion::Violation => Headline::violated("a run was not as expected", false),
                 Conclusion::Undecided(why) => Headline::inconclusive(why),
@@ -471,6 +538,7 @@ impl Regressions {
             chance,
             seconds,
             is_required: true,
+            is_other_bug,
             counterexample,
             run,
             caveats,

@@ -18,8 +18,10 @@ use super::{create_dir, toml_files, unless_damaged, write};
 use crate::campaigns::torture::live::Repeats;
 use crate::store::workload_file;
 
-/// Format version of the table `finding`. A finding without `repeats` and without turns keeps version 1, which earlier releases read.
-const VERSION: u32 = 2;
+/// Format version of the table `finding`. A finding has the lowest version that can hold it, so that earlier releases read it.
+const VERSION: u32 = 3;
+/// That of a finding with `repeats` or with turns, but without `quick`.
+const VERSION_WITH_TURNS: u32 = 2;
 
 /// The first and the last line of the file. Most beginnings of a finding are valid workloads without its bug, so only
 /// these lines show that it was cut short. They are comments, since earlier releases refuse unknown fields.
@@ -53,6 +55,9 @@ pub struct Record {
     /// How often its own workload has shown it again, which only real nodes leave open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats: Option<Repeats>,
+    /// A shorter workload with only the faults around the failure; empty if its own is no longer.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) quick: String,
     /// The clients, network and faults of the campaign, with which the bug is searched for again.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub(super) search: Table,
@@ -94,11 +99,12 @@ impl Saved {
 
         let finding = Record {
             version: if workload.nemesis.iter().any(|fault| fault.directions.wait_for.is_some()) {
-                VERSION
+                VERSION_WITH_TURNS
             } else {
                 1
             },
             repeats: None,
+            quick: String::new(),
             signature,
             expect: without_bug(base).name().to_owned(),
             failures: 1,
@@ -112,7 +118,12 @@ impl Saved {
     }
 
     pub(super) fn set_repeats(&mut self, repeats: Repeats) {
-        (self.finding.version, self.finding.repeats) = (VERSION, Some(repeats));
+        self.finding.version = self.finding.version.max(VERSION_WITH_TURNS);
+        self.finding.repeats = Some(repeats);
+    }
+
+    pub(super) fn set_quick(&mut self, workload: &RunSpec) {
+        (self.finding.version, self.finding.quick) = (VERSION, workload_file::text(workload, None));
     }
 
     pub fn id(&self) -> String {

@@ -53,10 +53,13 @@ pub struct Found {
     _started: Box<dyn Debug + Send>,
 }
 
+type KeepLogs<'a> = &'a dyn Fn(&[(String, String)]);
+
 impl Search<'_> {
-    pub fn find(self, location: &Location) -> Result<Found, String> {
+    /// If containers that it has started do not become ready, `keep_logs` gets their names and logs before they are removed.
+    pub fn find(self, location: &Location, keep_logs: KeepLogs<'_>) -> Result<Found, String> {
         match location {
-            Location::Compose(file) => compose::find(file, self),
+            Location::Compose(file) => compose::find(file, self, keep_logs),
             Location::Kubernetes { pods, context } => {
                 kubernetes::find(pods, context.as_deref(), self)
             }

@@ -8,7 +8,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::workloads::{Aspect, Caveats, Expectation, File, RunSpec, slug};
 
-use super::{Regression, RegressionTest, Regressions};
+use super::{Regression, RegressionTest, Regressions, is_experiment};
 use crate::campaigns::nightly::saved::{Record, Saved, without_bug};
 use crate::campaigns::nightly::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
 use crate::campaigns::torture::UNAVAILABLE;
@@ -55,6 +55,7 @@ impl Regressions {
             chance: None,
             seconds: 0.0,
             is_required: true,
+            is_other_bug: false,
             counterexample: String::new(),
             run: None,
             caveats: Caveats::default(),
@@ -126,6 +127,27 @@ impl RegressionTest {
         Ok(tests)
     }
 
+    /// Leaves it only a few runs, with the faults around its failure if the finding has them.
+    pub fn make_quick(&mut self) -> Result<()> {
+        (self.is_quick, self.varied) = (true, None);
+        let Some(record) = self.saved.as_mut().map(|saved| &mut saved.finding) else {
+            return Ok(());
+        };
+        if record.quick.is_empty() || self.lacks_saved_run || self.workload.target.is_existing() {
+            return Ok(());
+        }
+        let around = File::parse(&self.path, &record.quick).and_then(|file| file.to_spec());
+        let around =
+            around.with_context(|| format!("{}: `quick` in [finding]", self.path.display()))?;
+        let mut workload = RunSpec { nemesis: around.nemesis, ..self.workload.clone() };
+        workload.clients.time_limit = around.clients.time_limit;
+        if workload.check().is_ok() {
+            // The repeats were those of the other workload.
+            (self.workload, record.repeats) = (workload, None);
+        }
+        Ok(())
+    }
+
     fn read(path: &Path, workloads: &[RunSpec]) -> Result<Self> {
         let TestFile { file, saved } = TestFile::read(path)?;
         let seed = file.seed();
@@ -163,7 +185,11 @@ impl RegressionTest {
             saved,
             exact,
             lacks_saved_run,
-            varied: saved_is_finding.then(|| with_other_faults(expecting(campaign))).flatten(),
+            is_quick: false,
+            // An experiment brings about its flaw on purpose, so other faults would say little about its fix.
+            varied: (saved_is_finding && !is_experiment(&workload))
+                .then(|| with_other_faults(expecting(campaign)))
+                .flatten(),
             workload: expecting(workload),
         })
     }

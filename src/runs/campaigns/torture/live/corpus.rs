@@ -15,11 +15,15 @@ use serde::{Deserialize, Serialize};
 use super::coverage::Coverage;
 use super::episodes::Ledger;
 use crate::campaigns::nightly::unless_damaged;
+use crate::experiments::MeasuredQuorums;
 use crate::store::replace;
 
 const FILE: &str = "schedules.json";
-const FORMAT: Format =
-    Format { name: "the schedules of a campaign", version: 2, earlier: &[(1, |_, _| Ok(()))] };
+const FORMAT: Format = Format {
+    name: "the schedules of a campaign",
+    version: 3,
+    earlier: &[(1, |_, _| Ok(())), (2, |_, _| Ok(()))],
+};
 /// The first runs give every activity its turn.
 const FRESH_RUNS: u64 = super::episodes::CYCLE;
 const KEPT_MAX: usize = 200;
@@ -74,6 +78,18 @@ pub(super) struct Corpus {
     /// Version 1 has none.
     #[serde(default)]
     pub(super) episodes: Ledger,
+    /// The latest sizes that a probe has measured and passed with. Versions 1 and 2 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) quorums: Option<KnownQuorums>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct KnownQuorums {
+    /// A digest of the build and the settings for which they hold.
+    pub(super) build: String,
+    pub(super) sizes: MeasuredQuorums,
+    /// When they were measured, in seconds since 1970.
+    pub(super) at: u64,
 }
 
 impl Corpus {
@@ -167,6 +183,8 @@ pub fn pass_on_schedules(from: &Path, to: &Path) -> Result<()> {
         corpus.runs = corpus.runs.max(new.runs);
         corpus.seen.add(&new.seen);
         corpus.episodes.merge(new.episodes);
+        corpus.quorums =
+            corpus.quorums.take().into_iter().chain(new.quorums).max_by_key(|known| known.at);
         new.kept.into_iter().for_each(|kept| corpus.keep(kept));
     }
     all.save(to)

@@ -8,7 +8,7 @@ use quorate_harness::nemesis::{
     After, FaultKind, FaultSchedule, NodeRole, Targets, Trigger, sequences,
 };
 use quorate_harness::support::escape::{markdown, markdown_block, markdown_code_cell};
-use quorate_harness::support::time::{Nanos, SECOND, show_duration};
+use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::{capitalised, counted};
 use quorate_harness::world::servers::Setup;
 use quorate_knowledge::databases::live::RealCluster;
@@ -17,7 +17,8 @@ use quorate_knowledge::workloads::RunSpec;
 use super::Repeats;
 use super::affected::Fate;
 use super::folder::{REPRODUCTION, SUSPECTS};
-use super::timeline::Timeline;
+use super::kills::Kills;
+use super::timeline::{Timeline, seconds};
 use crate::support::version;
 use crate::timing::ReplicaComparison;
 use crate::verdict::Tested;
@@ -64,6 +65,9 @@ pub(super) struct Issue<'a> {
     pub(super) fates: Vec<Fate>,
     pub(super) replicas: ReplicaComparison,
     pub(super) timeline: Timeline,
+    pub(super) kills: Kills,
+    /// A sentence for each published bug that it resembles.
+    pub(super) known_bugs: Vec<String>,
     pub(super) findings: Vec<&'a str>,
     /// Whether the history keeps the guarantee of its settings, and only breaks a stronger one.
     pub(super) is_weaker_by_design: bool,
@@ -75,10 +79,6 @@ pub(super) struct Issue<'a> {
     pub(super) setups: Vec<Setup>,
     /// Sentences about missing files.
     pub(super) left_out: Vec<String>,
-}
-
-fn seconds(time: Nanos) -> String {
-    format!("{:.3} s", time as f64 / SECOND as f64)
 }
 
 impl Display for Issue<'_> {
@@ -98,6 +98,9 @@ impl Display for Issue<'_> {
                 markdown(why)
             )?;
         }
+        for sentence in &self.known_bugs {
+            writeln!(f, "**Read this before you file.** {sentence}\n")?;
+        }
         self.broken_promises(f)?;
         self.writes(f)?;
         let warnings: Vec<String> = self
@@ -113,6 +116,7 @@ impl Display for Issue<'_> {
                 markdown_block(&warnings.join("\n"))
             )?;
         }
+        write!(f, "{}", self.kills)?;
         self.faults(f)?;
         self.clients(f)?;
         self.servers(&product, f)
@@ -424,7 +428,8 @@ pub(super) fn with_reproduction(
         text += &format!("It takes these steps:\n\n{}", markdown_block(&runbook.text));
     }
     if workload.is_probe() {
-        text += "It repeats the experiments on quorums, with the faults of the table above.\n";
+        text +=
+            &format!("It repeats the faults of the table above. {}\n", markdown(&workload.about));
     } else if (1..=STEPS_MAX).contains(&steps.len()) {
         text += &format!(
             "For {}, `{REPRODUCTION}` repeats these faults under load:\n\n- {}\n",

@@ -9,9 +9,11 @@ mod corpus;
 mod coverage;
 mod election;
 mod episodes;
+mod experiments;
 mod folder;
 mod grammar;
 mod issue;
+mod kills;
 mod leaderless;
 mod machine;
 mod near;
@@ -46,9 +48,9 @@ use crate::store::{RunDir, workload_file};
 
 pub use corpus::pass_on_schedules;
 pub(in crate::campaigns) use election::Election;
-pub use episodes::EpisodeCoverage;
-pub use folder::ISSUE;
-pub(in crate::campaigns) use folder::add_reproduction;
+pub use episodes::{EpisodeCoverage, activity_names};
+pub use folder::{ISSUE, KNOWN_BUGS};
+pub(in crate::campaigns) use folder::{QUICK, add_reproduction};
 pub(crate) use machine::faults_asked_for;
 pub use machine::{Impossible, impossible_faults, leave_out_impossible_faults};
 pub use near::NearMisses;
@@ -56,7 +58,7 @@ pub(crate) use offered::strongest_variant;
 pub use probe::only_probed;
 pub use scope::Scope;
 pub use shrink::Repeats;
-pub use trials::Limits;
+pub use trials::{Choices, Limits};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
 pub const NODE_FAILURE: &str = "node-failure";
@@ -92,7 +94,12 @@ pub(in crate::campaigns) struct Finished {
 
 impl Finished {
     /// Leaves out the anomalies that the guarantee of this variant allows. Nothing else knows that guarantee later.
-    fn only_failures(mut self, variant: &RunSpec) -> Self {
+    fn within_guarantee_of(mut self, base: &RunSpec, variant: &RunSpec) -> Self {
+        if base.varied.is_empty()
+            && base.own_server().is_none_or(|server| server.settings.is_empty())
+        {
+            return self;
+        }
         let failures = self.row.failures(variant);
         if !failures.is_empty() {
             let parts =
@@ -142,7 +149,7 @@ impl LiveCampaign {
             plan,
             store,
             rows,
-            Limits { goes_on: &|_| true, deadline: None },
+            Limits { goes_on: &|_| true, deadline: None, choices: &Choices::default() },
             watch,
         )
     }
@@ -183,6 +190,7 @@ fn draw_recipe(
         return (base, Episodes::default());
     }
     let turn = match leaderless::draw(&base, recipe.turn, seed, machine) {
+        _ if ledger.is_limited() => recipe.turn,
         Ok(variant) => return (variant, Episodes::default()),
         Err(turn) => turn,
     };

@@ -13,11 +13,14 @@ use quorate_knowledge::cluster::spec::Observed;
 use quorate_knowledge::workloads::{Aspect, RunSpec, Target};
 use quorate_nodes::live::LONG_TIMEOUT;
 
+use super::experiments::ExperimentRun;
 use super::machine::Machine;
 use super::stage::Stage;
 use super::{offered, read_variant};
 use crate::campaigns::torture::{AssessedRow, CampaignStore, Plan};
-use crate::probe;
+use crate::probe::{self, Experiment};
+use crate::store::workload_file;
+use crate::support::digest::Sha256;
 
 /// The time of the experiments, for a system that restarts within a second. They end sooner if they are done.
 const TIME_MIN: Nanos = 30 * SECOND;
@@ -28,6 +31,8 @@ const OVERHEAD: Nanos = 10 * SECOND;
 const RUN_MIN: Nanos = 10 * SECOND;
 /// For each node, the experiments wait for about so many timeouts of a client.
 const TIMEOUTS_PER_NODE: u64 = 4;
+/// The same for one experiment alone.
+const TIMEOUTS_PER_EXPERIMENT: u64 = 4;
 
 /// Half of the time that a campaign has for a workload.
 pub(super) fn budget(plan: &Plan, base: &RunSpec, deadline: Option<Instant>) -> Nanos {
@@ -55,6 +60,53 @@ pub fn only_probed(store: &CampaignStore, plan: &Plan, rows: &[AssessedRow]) -> 
         }
     }
     None
+}
+
+/// The runs of the experiments of a `whole` probe, each for a cluster of its own, the cheapest first.
+pub(super) fn experiments(base: &RunSpec, whole: &RunSpec, machine: Machine) -> Vec<ExperimentRun> {
+    let (mut widened, condition) = (whole.clone(), whole.promise().condition);
+    // Alone, each is short, so it can wait as long as a probe does.
+    let timeout = whole.clients.time_limit / TIMEOUTS_PER_EXPERIMENT / SECOND * SECOND;
+    widened.sim.timeout = timeout.min(LONG_TIMEOUT).max(whole.sim.timeout);
+    // These two would spoil a cluster for the others.
+    if base.varied.contains(&Aspect::Faults) {
+        Experiment::StoppedReplicas.add_to(&mut widened);
+        if machine.can_skew_clocks {
+            Experiment::Clocks.add_to(&mut widened);
+        }
+    }
+    let plan = probe::Plan::in_run(&widened);
+    let mut all = Vec::new();
+    for experiment in plan.experiments() {
+        let mut workload = plan.alone(experiment).workload;
+        let is_survived = workload.promise().condition >= condition;
+        // A store that does not survive kills can still be asked for its quorums, until it would have to come back.
+        let is_last_use = !is_survived && experiment == Experiment::StoppedReplicas;
+        workload.clients.final_reads &= !is_last_use;
+        if (is_survived || is_last_use) && workload.check().is_ok() {
+            let may_break_nodes = is_last_use || experiment == Experiment::Clocks;
+            all.push(ExperimentRun { experiment, workload, may_break_nodes });
+        }
+    }
+    all
+}
+
+/// What decides the sizes of the quorums of a probe, as a digest. `None` if its build has no name: only a label can tell two
+/// builds of the user's programs apart.
+pub(super) fn build_and_settings(whole: &RunSpec, label: &str) -> Option<String> {
+    let real = whole.real()?;
+    let is_own = whole.own_server().is_some()
+        || whole.client_program().is_some()
+        || real.spec.programs.path.is_some();
+    let label = if is_own { Some(label).filter(|label| !label.is_empty())? } else { "" };
+    let mut settings = whole.clone();
+    // These are shares of the time that is left.
+    (settings.clients.time_limit, settings.sim.timeout) = (SECOND, SECOND);
+    let text =
+        format!("{}\n{label}\n{}", real.find().ok()?.version, workload_file::text(&settings, None));
+    let mut digest = Sha256::new();
+    digest.update(text.as_bytes());
+    Some(digest.hex())
 }
 
 pub(super) fn applies(base: &RunSpec) -> bool {

@@ -38,6 +38,7 @@ struct Feedback<'w> {
     workload: &'w RunSpec,
     dir: &'w RunDir,
     cancel: Cancel,
+    on_start: &'w dyn Fn(),
     notes: Rc<RefCell<Notes>>,
     /// Whether the cluster goes on to the next run.
     is_shared: bool,
@@ -51,6 +52,7 @@ struct Feedback<'w> {
 
 impl Observer for Feedback<'_> {
     fn started(&mut self, world: Box<dyn World>) -> Box<dyn World> {
+        (self.on_start)();
         Box::new(Measured::new(world, self.workload.config.n, Rc::clone(&self.notes)))
     }
 
@@ -88,7 +90,7 @@ impl LiveCampaign {
         seed: Seed,
         path: &Path,
     ) -> Result<Option<Finished>> {
-        self.run_on(None, workload, seed, path)
+        self.run_on(None, (workload, seed), path, &|| {})
     }
 
     /// The same. A runbook ends all its faults, so it takes the cluster in `slot`, and leaves it there for the next run.
@@ -107,7 +109,7 @@ impl LiveCampaign {
             slot.clear();
             return self.run(workload, seed, path);
         };
-        let run = self.run_on(Some(slot), workload, seed, path);
+        let run = self.run_on(Some(slot), (workload, seed), path, &|| {});
         let is_sound = matches!(&run, Ok(Some(Finished { row, is_complete: true, .. })) if row.judgement.as_deref() != Some(Judgement::Broken.name()));
         // A node never takes back a timestamp, so a clock that was far ahead would reach into the next run.
         // And it only rebuilds a keyspace once.
@@ -117,12 +119,13 @@ impl LiveCampaign {
         run
     }
 
-    fn run_on(
+    /// Calls `on_start` when the cluster is ready.
+    pub(in crate::campaigns) fn run_on(
         &self,
         slot: Option<&ClusterSlot>,
-        workload: &RunSpec,
-        seed: Seed,
+        (workload, seed): (&RunSpec, Seed),
         path: &Path,
+        on_start: &dyn Fn(),
     ) -> Result<Option<Finished>> {
         let in_dir = || format!("the run in {} failed", path.display());
         let (dir, cancel) = (RunDir::create_at(path)?, self.cancel);
@@ -146,6 +149,7 @@ impl LiveCampaign {
         let mut feedback = Feedback {
             workload,
             cancel,
+            on_start,
             notes: Rc::default(),
             is_shared: slot.is_some(),
             world: None,

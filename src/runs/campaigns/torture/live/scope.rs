@@ -20,7 +20,7 @@ pub struct Scope {
     pub audited: u64,
     /// The folders of the runs that have begun, but have no result.
     pub cut_off: Vec<PathBuf>,
-    /// Whether no conclusive run had the experiments of a probe, although they apply.
+    /// Whether no run had the experiments of a probe, although they apply.
     pub lacks_probe: bool,
     /// By the further operations, and the values of settings, that the server of the user has.
     pub offered: BTreeMap<String, u64>,
@@ -34,10 +34,14 @@ impl Scope {
         let offered = offered::all(base).into_iter().map(|name| (name, 0)).collect();
         let mut scope =
             Self { offered, lacks_probe: super::probe::applies(base), ..Self::default() };
-        for row in rows.iter().filter(|row| row.inconclusive.is_none()) {
+        for row in rows {
             let variant = read_variant(store, row.seed).ok()?;
-            scope.audited += u64::from(variant.lifecycle.audit.is_some() && row.found.is_empty());
+            // The caveats of a probe name what it has left out.
             scope.lacks_probe &= !variant.is_probe();
+            if row.inconclusive.is_some() {
+                continue;
+            }
+            scope.audited += u64::from(variant.lifecycle.audit.is_some() && row.found.is_empty());
             *scope.by_guarantee.entry(variant.promise().condition).or_default() += 1;
             for name in offered::used_by(&variant) {
                 *scope.offered.entry(name).or_default() += 1;

@@ -233,11 +233,10 @@ fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
         return workload.with_fewer_steps().filter(keeps_guarantee).collect();
     }
     if workload.is_probe() {
-        // Its experiments have their own targets and times, so only whole kinds of faults can go.
-        let with =
-            |faults: &[FaultSchedule]| RunSpec { nemesis: faults.to_vec(), ..workload.clone() };
-        let single = workload.nemesis.chunks(1).filter(|_| workload.nemesis.len() > 1);
-        return single.chain((workload.nemesis.len() == 1).then_some(&[][..])).map(with).collect();
+        // Its experiments have their own targets and times, so only whole experiments can go.
+        let plan = crate::probe::Plan::in_run(workload);
+        let experiments = Some(plan.experiments()).filter(|all| all.len() > 1).unwrap_or_default();
+        return experiments.into_iter().map(|experiment| plan.alone(experiment).workload).collect();
     }
     let mut all = Vec::new();
     let mut add = |change: &dyn Fn(&mut RunSpec)| {

@@ -3,18 +3,30 @@
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_middle;
-use quorate_harness::support::time::Nanos;
+use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_nodes::live::{LEADER, LogLine, NEMESIS};
 
+use crate::support::log_level::Level;
 use crate::support::log_template::template;
 
-/// How servers mark their errors and their warnings, in lower case.
-const LEVELS: [&[&str]; 2] =
-    [&["err", "error", "fatal", "ftl", "panic"], &["warn", "warning", "wrn"]];
 const WARNINGS_MAX: usize = 12;
 /// A warning that is more frequent usually only tells of the faults.
 const RARE_MAX: u64 = 2;
-const LINE_MAX: usize = 300;
+pub(super) const LINE_MAX: usize = 300;
+/// An endless recursion has thousands of frames.
+const TRACE_LINES_MAX: usize = 80;
+
+pub(super) fn seconds(time: Nanos) -> String {
+    format!("{:.3} s", time as f64 / SECOND as f64)
+}
+
+/// Whether a line belongs to the stack trace of the line before it.
+fn continues_trace(text: &str) -> bool {
+    let first = text.split([' ', ':']).next().unwrap_or_default();
+    text.starts_with(char::is_whitespace)
+        || ["Caused by", "Traceback ("].iter().any(|start| text.starts_with(start))
+        || ["Exception", "Error"].iter().any(|end| first.len() > end.len() && first.ends_with(end))
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Timeline {
@@ -22,7 +34,9 @@ pub(super) struct Timeline {
     pub(super) events: Vec<(Nanos, String, String)>,
     leaders: Vec<(Nanos, String)>,
     /// By template: its level, the number of its lines, and the nearest of them with its time.
-    warnings: SortedMap<String, (usize, u64, Nanos, String)>,
+    warnings: SortedMap<String, (Level, u64, Nanos, String)>,
+    /// By source, the template of its last line, if that has become the nearest one.
+    quoting: SortedMap<String, String>,
     /// The time from which lines are near or far.
     moment: Nanos,
     pub(super) end: Nanos,
@@ -62,16 +76,26 @@ impl Timeline {
     }
 
     fn note_warning(&mut self, at: Nanos, source: &str, text: &str) {
-        let words = template(text);
-        let level_of = |word: &&str| {
-            LEVELS.iter().position(|marks| marks.contains(&&*word.to_ascii_lowercase()))
-        };
-        if let Some(level) = words.iter().take(8).find_map(level_of) {
+        if continues_trace(text) {
+            let quoted = self.quoting.get(source).and_then(|kind| self.warnings.get_mut(kind));
+            if let Some((.., lines)) =
+                quoted.filter(|(.., lines)| lines.lines().count() < TRACE_LINES_MAX)
+            {
+                *lines += &format!("\n{}", without_middle(text, LINE_MAX));
+            }
+            return;
+        }
+        self.quoting.remove(source);
+        let level = Level::of(text);
+        if level <= Level::Warning {
+            let kind = template(text).join(" ");
             let (_, count, nearest, line) =
-                self.warnings.entry(words.join(" ")).or_insert((level, 0, at, String::new()));
+                self.warnings.entry(kind.clone()).or_insert((level, 0, at, String::new()));
             *count += 1;
             if at.abs_diff(self.moment) <= nearest.abs_diff(self.moment) {
                 (*nearest, *line) = (at, format!("{source} {}", without_middle(text, LINE_MAX)));
+                self.quoting.retain(|_, other| *other != kind);
+                self.quoting.insert(source.to_owned(), kind);
             }
         }
     }
@@ -92,5 +116,28 @@ impl Timeline {
         let last =
             self.leaders.iter().rfind(|(at, _)| *at <= time).filter(|(_, leader)| leader != "none");
         last.map_or("not known", |(_, leader)| leader)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_keeps_its_whole_exception_whatever_other_nodes_log_in_between() {
+        let own = [
+            "WARN Unexpected exception",
+            "java.io.EOFException: cut",
+            "\tat a.B.read(B.java:1)",
+            "Caused by: disk",
+        ];
+        for place in 0..=own.len() {
+            let mut log: Vec<String> = own.iter().map(|text| format!("n1 {text}")).collect();
+            log.splice(place..place, ["n2 INFO fine".to_owned(), "n2 \tat other".to_owned()]);
+            log.extend(["n1 INFO goes on".to_owned(), "n1 \tat later".to_owned()]);
+            let timeline =
+                Timeline::read(log.iter().map(|line| format!("T 1.000000 {line}")), None, None);
+            assert_eq!(timeline.warnings(), [(SECOND, &*format!("n1 {}", own.join("\n")))]);
+        }
     }
 }

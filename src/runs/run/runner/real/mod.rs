@@ -4,7 +4,7 @@
 //! | part | during the run | at its end |
 //! |---|---|---|
 //! | `pacing` | a fault waits until the cluster has served clients again | |
-//! | `moments` | a fault waits for a line in a log, or for a file | |
+//! | `moments`, `activity` | a fault waits for a line in a log, or for a file | |
 //! | `isolation` | a follower stays isolated until it needs a snapshot | |
 //! | `outages` | failed operations confirm a fault | |
 //! | `corrupt_reads` | tells corruption from a client that does not fit | |
@@ -15,6 +15,7 @@
 //! | `inspecting`, `replicas` | | compare the replicas, and read the logs |
 //! | `audit` | notes which node has suffered | restarts all nodes, and reads again |
 
+mod activity;
 mod audit;
 mod corrupt_reads;
 mod failed_reads;
@@ -250,6 +251,7 @@ pub(super) fn announce_fault(runner: &mut Runner<'_, impl AnyWorld>, fault: &Fau
         runner.world.note_fault(format!("moment: {name} has shown `{}`", trigger.field().1));
     }
     runner.real.audit.note_fault(fault.kind, occurrence.hit);
+    moments::announce_strike(runner, occurrence.place, occurrence.hit);
     runner.world.note_occurrence(occurrence);
 }
 
@@ -291,6 +293,7 @@ pub(super) fn record_healed_faults(
 /// After the beginning or the end of a fault was recorded.
 pub(super) fn note_fault(runner: &mut Runner<'_, impl AnyWorld>, fault: &Fault, applied: Applied) {
     let Applied { at: now, changed } = applied;
+    moments::judge_strike(runner, now);
     let (checks, service) = (&mut runner.real, &mut runner.evidence.timing.service);
     if changed && service.has_real_nodes {
         let value = fault.to_datum(&runner.workload.node_names);

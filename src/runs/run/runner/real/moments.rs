@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use quorate_harness::nemesis::{After, CueOutcome, CuedStep, FaultSchedule, NodeRole, Trigger};
-use quorate_harness::protocol::NodeId;
+use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::support::rng::{Rng, Seed};
 use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::time::{MILLISECOND, Nanos};
@@ -16,6 +16,7 @@ use quorate_knowledge::workloads::RunSpec;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
 
+use super::activity::{Activity, Place};
 use crate::run::runner::{AnyWorld, Runner};
 use crate::support::log_template::{has_words, template};
 
@@ -23,6 +24,10 @@ use crate::support::log_template::{has_words, template};
 const PAUSE_FACTOR: Nanos = 4;
 /// How much likelier a line is if the nodes did not log it before the first fault. It then belongs to the activity.
 const NEW_LINE_WEIGHT: f64 = 6.0;
+/// The same if the log shows that the line is inside the activity. A fault just after it can still find a bug.
+const INSIDE_WEIGHT: f64 = 40.0;
+/// A fault waits for an activity that is still to come for so many times its `within` at most.
+const PATIENCE: Nanos = 8;
 /// A server that logs its requests may have a new template in every line.
 const LINES_MAX: usize = 200;
 
@@ -33,6 +38,7 @@ type Occasion = &'static str;
 struct LearnedLine {
     role: Option<NodeRole>,
     words: String,
+    place: Place,
     /// The kinds of the faults that it was chosen for.
     faults: Vec<&'static str>,
 }
@@ -52,8 +58,20 @@ struct Wait {
     role: Option<NodeRole>,
     goal: Goal,
     until: Nanos,
+    /// The activity at which it aims, and until when it waits for that. `None` unless its line is learned.
+    activity: Option<(Activity, Nanos)>,
     /// The matching files of each node at the last look.
     files: SortedMap<NodeId, Vec<PathBuf>>,
+}
+
+/// A fault that has got its cue during an activity.
+#[derive(Debug, Clone)]
+struct Strike {
+    /// The index of its schedule.
+    place: usize,
+    activity: Activity,
+    /// The actors that were in the activity when the fault began, and the nodes that it hits. `None` until then.
+    nodes: Option<(NodeSet, NodeSet)>,
 }
 
 #[derive(Debug, Clone)]
@@ -62,6 +80,9 @@ pub(super) struct Moments {
     ordinary: Option<SortedSet<String>>,
     learned: SortedMap<Occasion, Vec<LearnedLine>>,
     waits: Vec<Wait>,
+    strike: Option<Strike>,
+    /// The lines that were read right after a strike, and that the next step may wait for.
+    unread: Vec<(NodeId, String)>,
     look_at: Nanos,
     /// For each line or file that the workload names, whether a fault has struck at it.
     named: BTreeMap<String, bool>,
@@ -71,6 +92,16 @@ pub(super) struct Moments {
 }
 
 impl Wait {
+    /// The new lines of the nodes, each with its place in the activity.
+    fn place<'l>(&mut self, lines: &'l [(NodeId, String)]) -> Vec<(NodeId, &'l str, Place)> {
+        let mut placed = Vec::new();
+        for (node, line) in lines {
+            let place = self.activity.as_mut().map(|(activity, _)| activity.read(*node, line));
+            placed.push((*node, line.as_str(), place.unwrap_or(Place::Elsewhere)));
+        }
+        placed
+    }
+
     fn watches(&self, node: NodeId, leader: Option<NodeId>) -> bool {
         self.role.is_none_or(|role| self.step.has_role(node, role, leader))
     }
@@ -86,6 +117,8 @@ impl Moments {
             ordinary: None,
             learned: SortedMap::new(),
             waits: Vec::new(),
+            strike: None,
+            unread: Vec::new(),
             look_at: 0,
             named: named.map(|trigger| (trigger.field().1.to_owned(), false)).collect(),
             lacks_learned_strike: directions()
@@ -115,7 +148,13 @@ impl Moments {
             }
             let is_new = self.ordinary.iter().all(|ordinary| !ordinary.contains(&line.words));
             let strikes = line.faults.iter().filter(|kind| **kind == fault.kind.name).count();
-            (if is_new { NEW_LINE_WEIGHT } else { 1.0 }) / (1.0 + strikes as f64).powi(2)
+            let worth = match line.place {
+                Place::Before => return 0.0,
+                Place::Inside => INSIDE_WEIGHT,
+                Place::Elsewhere if is_new => NEW_LINE_WEIGHT,
+                Place::Elsewhere => 1.0,
+            };
+            worth / (1.0 + strikes as f64).powi(2)
         };
         let Ok(line) = learned.choose_weighted_mut(&mut self.rng, weight) else {
             return Goal::Time;
@@ -124,13 +163,14 @@ impl Moments {
         Goal::Trigger(Trigger::Log(line.words.clone().into()))
     }
 
-    fn learn(&mut self, wait: &Wait, lines: &[(NodeId, String)], leader: Option<NodeId>) {
+    fn learn(&mut self, wait: &Wait, lines: &[(NodeId, &str, Place)], leader: Option<NodeId>) {
         let Some(learned) = wait.occasion.and_then(|occasion| self.learned.get_mut(occasion))
         else {
             return;
         };
         // The frames of a stack trace belong to the line before them.
-        for (node, line) in lines.iter().filter(|(_, line)| !line.starts_with(char::is_whitespace))
+        for (node, line, place) in
+            lines.iter().filter(|(_, line, _)| !line.starts_with(char::is_whitespace))
         {
             let words = template(line).join(" ");
             let roles =
@@ -141,9 +181,22 @@ impl Moments {
                     && of_role().count() < LINES_MAX
                     && of_role().all(|line| line.words != words)
                 {
-                    learned.push(LearnedLine { role, words: words.clone(), faults: Vec::new() });
+                    learned.push(LearnedLine {
+                        role,
+                        words: words.clone(),
+                        place: *place,
+                        faults: Vec::new(),
+                    });
                 }
             }
+        }
+    }
+
+    /// After a rehearsal in which the activity has never begun. Another version of the system may log it in other words.
+    fn note_unseen_activity(&mut self, wait: &Wait) {
+        if wait.activity.as_ref().is_some_and(|(activity, _)| !activity.has_begun()) {
+            let learned = wait.occasion.and_then(|occasion| self.learned.get_mut(occasion));
+            learned.into_iter().flatten().for_each(|line| line.place = Place::Elsewhere);
         }
     }
 
@@ -182,6 +235,7 @@ pub(in crate::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nan
     };
     if !follows_at_once && moments.waits.is_empty() {
         let lines = servers.take_lines();
+        moments.unread.clear();
         moments.ordinary.get_or_insert_with(|| {
             lines.iter().map(|(_, line)| template(line).join(" ")).collect()
         });
@@ -200,7 +254,17 @@ pub(in crate::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nan
     // An activity has phases of all lengths.
     let halvings = if matches!(goal, Goal::Time) { moments.rng.random_range(1..=8) } else { 0 };
     let until = now + (step.cue.within >> halvings);
+    let activity = fault.directions.after.filter(|_| occasion.is_some()).map(|after| {
+        let (workload, cause) = (&runner.workload, &runner.workload.nemesis[step.place - 1]);
+        let logged =
+            workload.real().map_or(&[][..], |real| real.system.internals.logged_activities);
+        let activity =
+            Activity::after((cause, after), (step.hit_before(), workload.config.n), logged);
+        let patience = if matches!(goal, Goal::Time) { 0 } else { PATIENCE };
+        (activity, now + patience * step.cue.within)
+    });
     moments.waits.push(Wait {
+        activity,
         step,
         occasion,
         role: fault.directions.role,
@@ -219,14 +283,17 @@ pub(super) fn look_for_cues(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) 
         return;
     };
     let Some(servers) = runner.world.servers() else { return };
-    let lines = servers.take_lines();
+    let new_lines = [std::mem::take(&mut moments.unread), servers.take_lines()].concat();
     let leader = servers.latest_leader();
     for mut wait in std::mem::take(&mut moments.waits) {
+        let lines = wait.place(&new_lines);
+        let is_pending = (wait.activity.as_ref())
+            .is_some_and(|(activity, until)| activity.is_pending(servers) && now < *until);
         let nodes: Vec<NodeId> =
             (0..runner.workload.config.n).filter(|node| wait.watches(*node, leader)).collect();
         let shown_by = nodes.into_iter().find(|node| match &wait.goal {
             Goal::Trigger(Trigger::Log(words)) => {
-                lines.iter().any(|(source, line)| source == node && has_words(line, words))
+                lines.iter().any(|(source, line, _)| source == node && has_words(line, words))
             }
             Goal::Trigger(Trigger::File(pattern)) => {
                 let files = servers.files(*node, pattern);
@@ -244,7 +311,7 @@ pub(super) fn look_for_cues(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) 
                 moments.lacks_learned_strike &= wait.occasion.is_none();
                 CueOutcome::Reached(node, trigger.clone())
             }
-            _ if now < wait.until => {
+            _ if now < wait.until || is_pending => {
                 moments.learn(&wait, &lines, leader);
                 moments.waits.push(wait);
                 continue;
@@ -253,16 +320,49 @@ pub(super) fn look_for_cues(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) 
                 moments.forget(&wait, trigger.field().1);
                 CueOutcome::Late
             }
-            (Goal::Rehearsal, _) => CueOutcome::Late,
-            (Goal::Time, _) => {
-                let previous = runner.workload.nemesis[..wait.step.place].last();
-                let is_over = previous.is_some_and(|fault| fault.kind.maintenance.is_some())
-                    && !servers.is_maintaining();
-                if is_over { CueOutcome::Late } else { CueOutcome::Drawn }
+            (Goal::Rehearsal, _) => {
+                moments.learn(&wait, &lines, leader);
+                moments.note_unseen_activity(&wait);
+                CueOutcome::Late
             }
+            (Goal::Time, _) => CueOutcome::Drawn,
         };
+        if let Some((activity, _)) = wait.activity.take() {
+            moments.strike = Some(Strike { place: wait.step.place, activity, nodes: None });
+        }
         runner.nemesis.give_cue(&wait.step, outcome, now);
     }
     let pause = MILLISECOND.max(PAUSE_FACTOR * (runner.world.now() - now));
-    moments.look_at = moments.waits.iter().map(|wait| wait.until).fold(now + pause, Nanos::min);
+    let ends = moments.waits.iter().map(|wait| wait.until).filter(|until| *until > now);
+    moments.look_at = ends.fold(now + pause, Nanos::min);
+}
+
+/// Before the fault with this index begins on some nodes.
+pub(super) fn announce_strike(runner: &mut Runner<'_, impl AnyWorld>, place: usize, hit: NodeSet) {
+    let strike = runner.real.moments.as_mut().and_then(|moments| moments.strike.as_mut());
+    if let Some((strike, servers)) =
+        strike.filter(|own| own.place == place).zip(runner.world.servers())
+    {
+        strike.nodes = Some((strike.activity.busy_actors(servers), hit));
+    }
+}
+
+/// After a fault has taken effect. That takes time, so only the lines up to now tell whether its activity was still under way.
+pub(super) fn judge_strike(runner: &mut Runner<'_, impl AnyWorld>, at: Nanos) {
+    let Some(moments) = &mut runner.real.moments else { return };
+    let strike = moments.strike.take_if(|strike| strike.nodes.is_some());
+    let (Some(Strike { mut activity, nodes: Some((busy, hit)), .. }), Some(servers)) =
+        (strike, runner.world.servers())
+    else {
+        return;
+    };
+    let lines = servers.take_lines();
+    for (node, line) in &lines {
+        activity.read(*node, line);
+    }
+    moments.unread.extend(lines);
+    if activity.was_disturbed(busy, hit, servers) {
+        runner.world.note_fault("moment: that fault fell inside its activity".to_owned());
+        runner.evidence.timing.service.store.within_activity.insert(at);
+    }
 }

@@ -26,7 +26,7 @@ use self::host::Host;
 use self::project::{Containers, Project};
 use self::started::Started;
 use super::recognise::{Container, Recognised, recognise};
-use super::{Found, Route, Search, ask};
+use super::{Found, KeepLogs, Route, Search, ask};
 use crate::live::existing::Members;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -34,7 +34,11 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 
 /// Finds the cluster of a file, and starts that first if none of its containers runs.
-pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
+pub(super) fn find(
+    file: &Path,
+    search: Search<'_>,
+    keep_logs: KeepLogs<'_>,
+) -> Result<Found, String> {
     std::fs::File::open(file).map_err(|error| error.to_string())?;
     let engine = Engine::find(search.engine)?;
     let project = Project::open(engine, file)?;
@@ -45,11 +49,12 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
             let problem = "none of its containers runs, and a dry run starts none";
             return Err(format!("{problem}; expected a project that is up"));
         }
-        await_cluster(
-            &project,
-            started.insert(Started::start(&project, &containers, search)?),
-            search,
-        )?;
+        let started = started.insert(Started::start(&project, &containers, search)?);
+        await_cluster(&project, started, search).inspect_err(|_| {
+            if !search.cancel.is_requested() {
+                keep_logs(&logs_of(&project));
+            }
+        })?;
         containers = project.containers()?;
     }
     announce(&containers, search);
@@ -70,6 +75,18 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
     let (published, follower) =
         ports::follow(engine, if host == Host::Enclosing { &[] } else { &nodes });
     Found::new(found, search, Route { is_forwarded: false, published }, (follower, started))
+}
+
+/// The name and the end of the log of each container.
+fn logs_of(project: &Project) -> Vec<(String, String)> {
+    let own = project.containers().map(|containers| containers.own).unwrap_or_default();
+    let log_of = |Inspected { container, .. }: Inspected| {
+        // Most servers log to their standard error.
+        let script = ["sh", "-c", "exec \"$0\" logs --tail 2000 \"$1\" 2>&1"];
+        let log = engine::run(&script, &[project.engine.name, &container.name]);
+        (container.name, log.unwrap_or_else(|why| why))
+    };
+    own.into_iter().map(log_of).collect()
 }
 
 /// Without Linux, the engine is in a virtual machine, whose addresses are usually out of reach.

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use quorate_harness::support::sorted::{SortedMap, SortedSet};
-use quorate_knowledge::workloads::{Aspect, RunSpec};
+use quorate_harness::support::wording::or_list;
+use quorate_knowledge::workloads::{Aspect, RunSpec, slug};
 use serde::{Deserialize, Serialize};
 
 use super::super::corpus::Schedules;
 use super::Episodes;
+use super::table::GRAMMAR;
 use crate::campaigns::torture::AssessedRow;
 
 /// An episode that so many runs have not confirmed is no longer preferred, since the system may never have it.
@@ -25,6 +27,9 @@ pub(in super::super) struct Ledger {
     /// The episodes that the options and the machine of the latest campaign allow; empty if that is not known.
     pub(in super::super) possible: BTreeSet<String>,
     records: SortedMap<String, Record>,
+    /// The only activities that the user wants tonight, as options name them; empty for all.
+    #[serde(skip)]
+    chosen: Vec<String>,
 }
 
 fn activity_of(episode: &str) -> &str {
@@ -34,6 +39,44 @@ fn activity_of(episode: &str) -> &str {
 impl Ledger {
     fn record(&self, episode: &str) -> Record {
         self.records.get(episode).copied().unwrap_or_default()
+    }
+
+    /// Sets the episodes of a campaign: those that are `possible`, as far as they are of the `chosen` activities.
+    pub(in super::super) fn allow(
+        &mut self,
+        possible: BTreeSet<String>,
+        chosen: &[String],
+    ) -> anyhow::Result<()> {
+        let mut offered: BTreeSet<String> =
+            possible.iter().map(|episode| slug(activity_of(episode))).collect();
+        offered.insert(slug(GRAMMAR.name));
+        if let Some(lacking) = chosen.iter().find(|name| !offered.contains(*name)) {
+            anyhow::bail!(
+                "--activity {lacking}: this cluster cannot have it on this machine; expected {}",
+                or_list(&Vec::from_iter(offered.iter().map(String::as_str)))
+            );
+        }
+        self.possible = possible;
+        self.possible
+            .retain(|episode| chosen.is_empty() || chosen.contains(&slug(activity_of(episode))));
+        Ok(())
+    }
+
+    pub(in super::super) fn limited_to(self, chosen: &[String]) -> Self {
+        Self { chosen: chosen.to_vec(), ..self }
+    }
+
+    pub(in super::super) fn is_limited(&self) -> bool {
+        !self.chosen.is_empty()
+    }
+
+    pub(super) fn is_chosen(&self, activity: &str) -> bool {
+        self.chosen.contains(&slug(activity))
+    }
+
+    /// Whether any run, of this night or an earlier one, has had this activity.
+    pub(super) fn has_tried(&self, activity: &str) -> bool {
+        self.records.keys().any(|episode| activity_of(episode) == activity)
     }
 
     pub(super) fn may_have(&self, activity: &str) -> bool {

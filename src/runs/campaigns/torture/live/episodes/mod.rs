@@ -11,6 +11,8 @@ pub(super) use ledger::Ledger;
 pub(super) use load::Load;
 pub(super) use witness::{Turn, turns};
 
+use std::sync::LazyLock;
+
 use quorate_harness::nemesis::{
     After, Cue, FaultKind, FaultSchedule, NodeRole, Targets, Trigger, WaitFor,
 };
@@ -18,6 +20,7 @@ use quorate_harness::support::rng::Rng;
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_knowledge::databases::internals::{Internals, Settings};
+use quorate_knowledge::workloads::slug;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
 use self::table::{ACTIVITIES, CONTENTION, GRAMMAR};
@@ -31,6 +34,14 @@ pub(super) const CYCLE: u64 = ACTIVITIES.len() as u64 * GRAMMAR_EVERY / (GRAMMAR
 /// A fault that ends when its work is done usually takes no longer than this.
 const STEP_TIME_MAX: Nanos = 4 * SECOND;
 const EPISODES_MAX: usize = 24;
+
+/// The names by which a user chooses activities.
+pub fn activity_names() -> impl Iterator<Item = &'static str> {
+    static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
+        ACTIVITIES.iter().chain([&GRAMMAR]).map(|activity| slug(activity.name)).collect()
+    });
+    NAMES.iter().map(String::as_str)
+}
 
 pub(super) struct Activity {
     name: &'static str,
@@ -180,6 +191,14 @@ impl Theme {
     /// The themes that a turn tries, until its cluster can have one. A campaign has so few runs that random choices would miss
     /// some. So the activities that are `possible` take turns, but one without open episodes makes way for another.
     pub(super) fn of_turn(turn: u64, ledger: &Ledger, rng: &mut Rng) -> Vec<Self> {
+        if ledger.is_limited() {
+            let all = ACTIVITIES.iter().chain([&GRAMMAR]);
+            let chosen: Vec<_> = all.filter(|activity| ledger.is_chosen(activity.name)).collect();
+            let count = chosen.len() as u64;
+            let activity = chosen[(turn % count) as usize];
+            // A draw may fail by chance, so the other loads and rounds follow.
+            return (0..3).flat_map(|later| activity.themes(turn / count + later)).collect();
+        }
         let mut themes = Vec::new();
         let possible: Vec<&Activity> =
             ACTIVITIES.iter().filter(|activity| ledger.may_have(activity.name)).collect();
@@ -187,7 +206,12 @@ impl Theme {
             // The turns 2, 3, 4, 5 and 7 get the numbers 0 to 4.
             let number = turn.saturating_sub(2) - turn.saturating_sub(2) / GRAMMAR_EVERY;
             let count = possible.len() as u64;
-            themes.extend(possible[(number % count) as usize].themes(number / count));
+            // A short night has few turns, so it goes on where the earlier ones have stopped.
+            let mut in_turn =
+                possible.iter().cycle().skip((number % count) as usize).take(possible.len());
+            let untried = in_turn.find(|activity| !ledger.has_tried(activity.name));
+            let activity = untried.unwrap_or(&possible[(number % count) as usize]);
+            themes.extend(activity.themes(number / count));
             themes.stable_sort_by_key(|theme| !ledger.is_open(&theme.name()));
             if !ledger.is_open(&themes[0].name()) && !themes[0].activity.disturbances.is_empty() {
                 let open: Vec<Self> =

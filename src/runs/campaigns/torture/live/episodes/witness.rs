@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::nemesis::{CueOutcome, Occurrence, sequences};
+use quorate_harness::nemesis::{Cue, CueOutcome, Occurrence, sequences};
 use quorate_harness::support::time::Nanos;
 use quorate_knowledge::workloads::RunSpec;
 use quorate_nodes::live::{LEADER, LogLine};
@@ -10,7 +10,7 @@ use quorate_nodes::live::{LEADER, LogLine};
 use super::{Episodes, Sign};
 use crate::run::Run;
 
-/// A turn of a sequence in which every fault took effect, and none came after its moment.
+/// A turn of a sequence in which every fault took effect, and each that was aimed at an activity fell inside it.
 #[derive(Debug, Clone, Copy)]
 pub(in super::super) struct Turn {
     /// The index of its first fault in the workload.
@@ -37,7 +37,13 @@ pub(in super::super) fn turns(
         let window = run.faults.iter().find(|window| {
             window.kind == kind && (faults[index].at..=until).contains(&window.from)
         });
-        window.filter(|_| faults[index].cue_outcome != Some(CueOutcome::Late))
+        let cue = workload.nemesis[faults[index].place].directions.cue.as_ref();
+        window.filter(|window| match cue {
+            Some(Cue { trigger: None, .. }) => {
+                run.timing.service.store.within_activity.contains(&window.from)
+            }
+            _ => faults[index].cue_outcome != Some(CueOutcome::Late),
+        })
     };
     let begins_turn =
         |index: &usize| workload.nemesis[faults[*index].place].directions.wait_for.is_some();

@@ -10,7 +10,7 @@ use quorate_knowledge::workloads::Expectation;
 
 use super::super::NODE_FAILURE;
 use super::Issue;
-use crate::judge::{DIVERGED, REPORTED, STUCK};
+use crate::judge::{DIVERGED, REPORTED, STUCK, UNAVAILABLE};
 use crate::timing::{Divergence, ReplicaComparison};
 
 impl Issue<'_> {
@@ -66,6 +66,9 @@ impl Issue<'_> {
                     "Replicas that have applied the same writes have the same data.".to_owned()
                 }
                 STUCK => "A replica catches up once it runs and reaches the others.".to_owned(),
+                UNAVAILABLE => {
+                    "A cluster serves clients again once all its faults have ended.".to_owned()
+                }
                 REPORTED => "A server whose disk was not damaged finds no corruption.".to_owned(),
                 _ if *finding == Anomaly::VersionOrder.name() => {
                     "Each write has one version on all servers, and a later write has a higher one."
