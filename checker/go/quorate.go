@@ -2,6 +2,8 @@
 //
 // A test records its operations in a [History]. [History.Check] passes them to the program quorate, which it
 // finds through the environment variable QUORATE, or else in PATH.
+//
+// [Run], [Probe] and [Regress] test a whole cluster under faults, as subtests of a Go test.
 package quorate
 
 import (

@@ -95,10 +95,11 @@ mod tests {
         assert!(lists.len() > 20, "{}", lists.len());
         for option in lists {
             let id = option.get_id();
-            let item = ["3", "Healthy", "Reuses-Version", "Process=client", "1/2"]
-                .into_iter()
-                .find(|item| parse(&option, item).is_ok())
-                .unwrap_or_else(|| panic!("{id} needs an example here"));
+            let item =
+                ["3", "Healthy", "Reuses-Version", "Process=client", "1/2", "Lease", "Election"]
+                    .into_iter()
+                    .find(|item| parse(&option, item).is_ok())
+                    .unwrap_or_else(|| panic!("{id} needs an example here"));
             let spaced = format!("{item} , {item}");
             assert!(parse(&option, &spaced).is_ok(), "{id}: {spaced}");
             assert_eq!(texts(&option, &spaced), texts(&option, &format!("{item},{item}")), "{id}");

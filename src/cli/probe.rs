@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Error, Result, bail};
-use clap::builder::PossibleValuesParser;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args};
 use quorate_harness::support::time::Nanos;
@@ -18,6 +17,7 @@ use quorate_runs::support::extra;
 
 use super::files::{Kind, OutputFile};
 use super::interrupt::Interrupt;
+use super::names::find_named;
 use super::next::Next;
 use super::number::number_in;
 use super::output::{CiArgs, OutputArgs, completed};
@@ -79,9 +79,9 @@ pub(super) struct ProbeArgs {
     /// How long a client waits for an answer. It must exceed the store's own timeouts (default: 12s on real nodes).
     #[arg(long, value_name = "TIME", value_parser = super::number::bounded_duration)]
     timeout: Option<Nanos>,
-    /// Only carry out these experiments (default: all that are possible).
-    #[arg(long, alias = "experiments", value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(Experiments::NAMES))]
-    experiment: Vec<String>,
+    #[arg(long, alias = "experiments", value_name = "NAME", value_delimiter = ',', value_parser = experiment_named,
+        help = format!("Only carry out these experiments: {} (default: all that are possible)", Experiments::NAMES.join(", ")))]
+    experiment: Vec<Experiment>,
     /// Most experiments that run at once, each on servers of its own (default: as many as the machine has room for).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
     jobs: Option<u16>,
@@ -95,6 +95,11 @@ pub(super) struct ProbeArgs {
     ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
+}
+
+fn experiment_named(name: &str) -> Result<Experiment, String> {
+    let name = find_named(&Experiments::NAMES, |name| name, name.trim())?;
+    Ok(Experiment::named(name).expect("each name has an experiment"))
 }
 
 fn refuse_unused(matches: &ArgMatches) -> Result<()> {
@@ -135,8 +140,7 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
     if args.timeout == Some(0) {
         bail!("--timeout 0: no operation could succeed; expected a time such as 12s");
     }
-    let chosen: Vec<_> =
-        args.experiment.iter().filter_map(|name| Experiment::named(name)).collect();
+    let chosen = &args.experiment[..];
     let mut plans = Vec::new();
     let mut required = None;
     for (ProbeArgs { workload: path, target, .. }, line) in each_setting(args)? {
@@ -150,7 +154,7 @@ pub(super) fn probe(args: &ProbeArgs, matches: &ArgMatches) -> Result<Exit> {
         super::database::refuse_lists(
             of_server.into_iter().flat_map(|real| &real.spec().settings),
         )?;
-        let plan = Plan::with_experiments(workload, args.timeout, target.names_faults(), &chosen);
+        let plan = Plan::with_experiments(workload, args.timeout, target.names_faults(), chosen);
         let plan = plan.map_err(Error::msg)?;
         if target.dry_run || workload.target.is_existing() && !args.allow_outage {
             return only_plan(args, &plan);

@@ -9,7 +9,6 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::Cancel;
 use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::text::notify_once;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::Existing;
@@ -38,7 +37,7 @@ use super::number::number_in;
 use super::output::{CiArgs, OutputArgs, completed};
 use super::progress::Progress;
 use super::workloads::load;
-use super::{Exit, live};
+use super::{Exit, live, print_aside};
 
 const EXAMPLES: &str = "Examples:
   quorate regress findings
@@ -218,7 +217,7 @@ impl Suite {
                 if passed > told && test.workload.is_real() && !quiet {
                     told = passed;
                     let (id, sure) = (&test.id, test.confidence(passed));
-                    notify_once(&format!("{id}: {passed} of {} runs have passed; {sure}", runs.0));
+                    print_aside(&format!("{id}: {passed} of {} runs have passed; {sure}", runs.0));
                 }
             })?;
             result.is_required = *is_required;

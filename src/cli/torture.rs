@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use clap::builder::PossibleValuesParser;
 use quorate_checker::Cancel;
 use quorate_harness::support::escape::shell_path;
 use quorate_harness::support::rng::Seed;
@@ -45,6 +44,8 @@ const EXAMPLES: &str = "Examples:
       one of many nights: with new seeds, and compared with the earlier nights
   quorate torture --system etcd --time-limit 10m --store etcd-runs
       a real database, with another cluster, load and faults in each run
+  quorate torture --system etcd --activity catch-up-by-snapshot --time-limit 8h
+      a night for one activity of the servers
   quorate torture stale-read --runs 200 --store ci --junit torture.xml
       a workload, with a report for continuous integration
   quorate torture --runs 1000
@@ -112,12 +113,20 @@ pub(super) struct TortureArgs {
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
     #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
-    /// Spend a campaign of real servers on these activities alone (default: all take turns, after a probe).
-    #[arg(long, alias = "activities", value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(activity_names()))]
+    #[arg(long, alias = "activities", value_name = "NAME", value_delimiter = ',', value_parser = activity_named,
+        help = "Spend a campaign of real servers on these activities alone (default: all take turns, after a probe)",
+        long_help = format!("Spend a campaign of real servers on these activities alone: {} (default: all take turns, after a probe)", activity_names().join(", ")))]
     activity: Vec<String>,
     /// Most runs to shrink a finding and to see how often it comes back, within the time limit (default: 12).
     #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
     shrink_runs: Option<u64>,
+}
+
+/// A result names an activity with spaces.
+fn activity_named(name: &str) -> Result<String, String> {
+    let names = activity_names();
+    let name = slug(name);
+    if names.contains(&name) { Ok(name) } else { Err(format!("expected {}", names.join(", "))) }
 }
 
 impl TortureArgs {

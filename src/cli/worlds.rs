@@ -100,18 +100,16 @@ pub(super) fn reject_unsupported(workload: &RunSpec, world: WorldKind) -> Result
         bail!("--world {world} does not support network.{name}; expected --world processes or sim");
     }
     if world == WorldKind::Netns {
-        let missing = missing_for_namespaces();
-        if !missing.is_empty() && workload.own_server().is_some() {
-            bail!("the table `server` requires {}", missing.join(", "));
-        }
-        if !missing.is_empty() && workload.is_real() {
-            bail!("starting a database requires {}", missing.join(", "));
-        }
+        let missing = missing_for_namespaces().join(", ");
+        let why = if workload.own_server().is_some() {
+            format!("the table `server` requires {missing}")
+        } else if workload.is_real() {
+            format!("starting a database requires {missing}")
+        } else {
+            format!("--world netns requires {missing}; --world processes requires nothing")
+        };
         if !missing.is_empty() {
-            bail!(
-                "--world netns requires {}; --world processes requires nothing",
-                missing.join(", ")
-            );
+            return Err(NoNamespaces(why).into());
         }
     }
     Ok(())

@@ -21,8 +21,12 @@ pub fn resembled(workload: &RunSpec, dir: &Path, symptoms: Symptoms) -> Vec<Stri
         return Vec::new();
     };
     let version = real.spec.observed.version.get().map_or("", String::as_str);
-    let bugs =
-        fitting(real.system.internals.known_bugs, version, symptoms, lines(&dir.join(MERGED_LOG)));
+    let bugs = fitting(
+        real.system.internals.known_bugs,
+        (version, workload.config.n),
+        symptoms,
+        lines(&dir.join(MERGED_LOG)),
+    );
     let sentence = |KnownBug { name, about, url, versions: [_, fixed], .. }: KnownBug| {
         let fixed: Vec<String> = fixed.iter().map(u32::to_string).collect();
         let fix = if fixed.is_empty() {
@@ -37,7 +41,7 @@ pub fn resembled(workload: &RunSpec, dir: &Path, symptoms: Symptoms) -> Vec<Stri
 
 fn fitting(
     all: &[KnownBug],
-    version: &str,
+    (version, nodes): (&str, u16),
     symptoms: Symptoms,
     log: impl Iterator<Item = String>,
 ) -> Vec<KnownBug> {
@@ -47,7 +51,10 @@ fn fitting(
     let fits = |bug: &&KnownBug| {
         let [first, fixed] = bug.versions;
         let is_shown = if bug.is_crash { symptoms.has_crash } else { symptoms.has_wrong_data };
-        is_shown && first <= &version[..] && (fixed.is_empty() || &version[..] < fixed)
+        is_shown
+            && nodes <= bug.nodes_max
+            && first <= &version[..]
+            && (fixed.is_empty() || &version[..] < fixed)
     };
     // Each with the lines that the log has not had yet.
     let mut open: Vec<_> = all.iter().filter(fits).map(|bug| (*bug, bug.logged.to_vec())).collect();
@@ -74,6 +81,7 @@ mod tests {
             about: "",
             url: "",
             versions: [&[3, 5], &[3, 5, 14]],
+            nodes_max: 3,
             is_crash: false,
             logged: &["crash", "damaged * wal"],
         };
@@ -93,7 +101,8 @@ mod tests {
                     .iter()
                     .filter(|(sign, _)| signs & sign != 0)
                     .map(|(_, line)| (*line).to_owned());
-                let found = fitting(&[bug], version, symptoms, log);
+                let found = fitting(&[bug], (version, 3), symptoms, log.clone());
+                assert!(fitting(&[bug], (version, 5), symptoms, log).is_empty());
                 assert_eq!(
                     found.len(),
                     usize::from(is_affected && signs == 7),

@@ -142,7 +142,7 @@ impl Life<'_> {
         let digest = history.finish().context("cannot write the history");
         let mut run = recorded.with_context(so_far)?;
         if matches!(workload.target, Target::Installed(_)) {
-            run.read_repeated_errors(dir.path());
+            run.read_repeated_errors(workload, dir.path());
         }
         self.save_end(&run, digest?)?;
         let (seed, failure) = (self.info.seed, run.timing.service.store.node_failure.take());

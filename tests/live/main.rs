@@ -33,6 +33,7 @@ mod supervised;
 mod survival;
 #[cfg(feature = "tls")]
 mod tls;
+mod witness;
 mod world;
 
 fn main() -> std::process::ExitCode {

@@ -7,7 +7,7 @@ use super::shell::read_json;
 /// A store, its flaw, and what the headline says about it.
 type Case = (&'static str, &'static str, &'static str);
 
-const CASES: [Case; 13] = [
+const CASES: [Case; 14] = [
     ("quorum", "none", "Reads need 2 replicas and writes 2"),
     ("raft", "none", "Reads need 2 replicas and writes 2"),
     ("dynamo", "none", "Reads need 2 replicas and writes 2"),
@@ -21,6 +21,7 @@ const CASES: [Case; 13] = [
     ("quorum", "no-write-back", "reads do not write back"),
     ("dynamo", "ignores-context", "reads return the wrong siblings"),
     ("raft", "endless-lease", "an old leader serves stale reads"),
+    ("quorum", "absent-key", "a read misses the first write of a key"),
 ];
 
 fn assert_probed((store, flaw, headline): Case) {
@@ -40,6 +41,28 @@ fn a_store_that_lowers_its_quorums_is_found() {
     }
 }
 
+#[test]
+fn a_failed_experiment_repeats_alone_and_its_saved_test_passes_after_the_fix() {
+    if !is_possible() {
+        return;
+    }
+    let shell = copy_of("tests/live/flawed");
+    let with = |flaw: &str, line: &str| {
+        let output = shell.command(line).env("QUORATE_FLAW", flaw).output().unwrap();
+        (output.status.code(), read_json(&output.stdout))
+    };
+    let (code, json) =
+        with("endless-lease", "probe raft.toml --timeout 2s --experiment lease --json");
+    let probed = &json["probes"][0];
+    assert_eq!((code, probed["properties"].as_array().unwrap().len()), (Some(1), 1), "{json}");
+    let regress =
+        format!("regress {} --quick --json", probed["regression_tests"][0].as_str().unwrap());
+    assert_eq!(with("endless-lease", &regress).0, Some(1));
+    let (code, json) = with("none", &regress);
+    assert!(matches!(code, Some(0 | 2)), "{json}");
+    assert_nothing_runs_in(&shell.path(""));
+}
+
 mod at_length {
     use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
     use std::thread;
@@ -47,7 +70,7 @@ mod at_length {
     use super::{CASES, assert_probed, copy_of, is_possible, read_json};
 
     /// Probes mostly wait, so several run at once.
-    #[test(ignore = "takes 20 minutes")]
+    #[test(ignore = "takes 6 minutes")]
     fn each_flaw_is_found_in_ten_of_ten_probes_and_no_correct_store_is_accused() {
         if is_possible() {
             thread::scope(|scope| {
@@ -55,6 +78,23 @@ mod at_length {
                     scope.spawn(|| CASES.repeat(2).into_iter().for_each(assert_probed));
                 }
             });
+        }
+    }
+
+    #[test(ignore = "takes 12 minutes")]
+    fn a_campaign_of_two_minutes_finds_each_flaw_with_an_experiment_and_accuses_no_correct_store() {
+        for (store, flaw, _) in CASES.into_iter().filter(|_| is_possible()) {
+            let shell = copy_of("tests/live/flawed");
+            let line = format!("torture {store}.toml --time-limit 2m --shrink-runs 0 --fail-fast");
+            let output = shell.command(&line).env("QUORATE_FLAW", flaw).output().unwrap();
+            assert_eq!(output.status.code(), Some((flaw != "none").into()), "{flaw}: {output:?}");
+            let first =
+                std::fs::read_to_string(shell.path("torture/runs/1/workload.toml")).unwrap();
+            assert_eq!(
+                first.contains("experiments = \"probe\""),
+                flaw == "none",
+                "{flaw}: {first}"
+            );
         }
     }
 

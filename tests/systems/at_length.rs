@@ -67,8 +67,8 @@ fn run_all(system: &str) {
     let release = release_for_guarantees(system);
     let mut failures = Vec::new();
     for name in names.filter(|name| name.starts_with(&format!("{system}-"))) {
-        // It shows a bug of the tested version, in some of its runs.
-        if name == "etcd-slow-paused.toml" {
+        // Each shows a bug of the tested version, in some of its runs.
+        if ["etcd-slow-paused.toml", "zookeeper-overwrite.toml"].contains(&name.as_str()) {
             continue;
         }
         let path = project(&format!("workloads/systems/{name}"));

@@ -62,9 +62,12 @@ const SUBJECTS: [(&str, &str); 21] = [
     ("Nodes", "capacity fail latency"),
     ("Strategy", "read_fraction optimize load_limit network_limit latency_limit spare"),
     ("Search", "search resilience max_tried"),
-    ("Runs", "runs fail_fast jobs shard seed_from calibration mutants max_runs"),
+    (
+        "Runs",
+        "runs experiment quick bisect fail_fast jobs shard seed_from calibration mutants max_runs",
+    ),
     ("Many nights", "archive fail_if_worse label known regressions max_size max_age"),
-    ("Real systems and external programs", "run_time shrink_runs bugs"),
+    ("Real systems and external programs", "run_time shrink_runs activity bugs"),
     ("Limits", "time_limit time timeout rounds depth states memory budget"),
     (
         "Result",

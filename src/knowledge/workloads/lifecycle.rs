@@ -182,6 +182,11 @@ impl RunSpec {
         matches!(self.lifecycle.experiments, Some(Experiments::Probe | Experiments::Only(_)))
     }
 
+    /// Whether that is only one experiment.
+    pub fn is_experiment(&self) -> bool {
+        matches!(self.lifecycle.experiments, Some(Experiments::Only(_)))
+    }
+
     /// Whether a script or a runbook says what happens, so that campaigns must not vary it.
     pub fn has_fixed_steps(&self) -> bool {
         self.script.is_some() || self.runbook().is_some()

@@ -236,7 +236,7 @@ pub fn scope_facts(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> 
     let unused: Vec<&str> = unused.into_iter().map(|(name, _)| name.as_str()).collect();
     facts.entry(Rank::Weakens, NOT_TESTED, &unused.join(", "));
     if scope.lacks_probe {
-        let text = "The sizes of the quorums. A longer campaign begins with them, as does `quorate probe`.";
+        let text = "The sizes of the quorums. `quorate probe` measures them, as does a longer campaign of all activities.";
         facts.entry(Rank::Weakens, NOT_TESTED, text);
     }
     if let (templates @ 1.., sequences) = scope.logged {

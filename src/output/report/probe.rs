@@ -113,7 +113,8 @@ fn of_setting(probed: &Probed, has_headline: bool, shared: &[String]) -> Facts {
     }
     facts.entries(Rank::Decides, "found", &probed.counterexamples());
     for Failure { what, story, lines, .. } in &probed.failures {
-        facts.entry(Rank::Decides, "found", &[&[sentence(what)], &story[..]].concat().join(" "));
+        let what = Some(sentence(what)).filter(|_| !headline.text.ends_with(what.as_str()));
+        facts.entry(Rank::Decides, "found", &[what.as_slice(), story].concat().join(" "));
         if !lines.is_empty() {
             facts.listing(Rank::Decides, lines);
         }

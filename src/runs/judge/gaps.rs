@@ -95,7 +95,8 @@ impl Witnesses<'_> {
         let mut gaps = super::gaps_beyond_values(self.workload, self.run);
         gaps.extend(self.of_the_end());
         if self.workload.is_probe() {
-            // Its caveats name the experiments that it had no time for, and refusals are what it asks for.
+            // Its caveats name the experiments that it had no time for, and refusals are what it asks for. A single
+            // experiment has few operations, and says itself whether they were enough.
             let is_unconfirmed = |kind: &&&FaultKind| {
                 self.run.timing.service.unconfirmed.contains_key(kind.name)
                     && !self.evidence.faults.contains_key(kind.name)
@@ -105,7 +106,7 @@ impl Witnesses<'_> {
                     .iter()
                     .filter(is_unconfirmed)
                     .map(|kind| self.unconfirmed(kind))
-                    .chain(self.too_few()),
+                    .chain(self.too_few().into_iter().filter(|_| !self.workload.is_experiment())),
             );
             return gaps;
         }

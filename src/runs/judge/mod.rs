@@ -75,7 +75,7 @@ pub use hierarchy::{Hierarchy, Row};
 pub use history::{CheckedProperty, HistoryResult, named_anomalies, untested};
 pub use objects::{checked_as, read_as};
 pub use quorate_harness::support::statistics::quantile;
-pub(crate) use quorums::as_set;
+pub(crate) use quorums::{TOO_FEW_REPLICAS, as_set};
 pub use staleness::{OverallStaleness, OverallTimes};
 pub use summary::Summary;
 pub(crate) use summary::{gaps_of_streamed, streamed, summarize_with_grounds};

@@ -18,7 +18,7 @@ use crate::run::Run;
 use crate::siblings::Verdict;
 use crate::timing::{Replicas, ReplicasByCall, Shortfall};
 
-pub(super) const TOO_FEW_REPLICAS: &str = "too-few-replicas";
+pub(crate) const TOO_FEW_REPLICAS: &str = "too-few-replicas";
 pub(super) const DISAGREEING_READS: &str = "disagreeing-reads";
 
 pub(crate) fn as_set(nodes: NodeSet, names: &[String]) -> String {

@@ -10,7 +10,7 @@ use super::{Experiment, Failure, Plan, Probed, SEED};
 use crate::campaigns::torture::AssessedRow;
 use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::experiments::{INTERRUPTED, Watch, measure_all};
-use crate::judge::summarize_with_grounds;
+use crate::judge::{UNAVAILABLE, summarize_with_grounds};
 use crate::record::Recorder;
 use crate::run::{Run, operate, start_world};
 use crate::store::{RunDir, workload_file};
@@ -55,7 +55,7 @@ impl Plan {
             add_node_failure(&mut probed, alone, failure, !run.faults.is_empty());
         }
         if let Some(experiment) = alone {
-            run.read_repeated_errors(dir.path());
+            run.read_repeated_errors(workload, dir.path());
             add_findings(&mut probed, experiment, workload, run);
         }
         Ok(probed)
@@ -95,12 +95,14 @@ fn add_findings(probed: &mut Probed, experiment: Experiment, workload: &RunSpec,
     let evidence = grounds.defects.iter().map(|defect| &defect.explanation).chain(&explanations);
     let failures = row.failures(workload);
     for (finding, Explanation { title, story, timeline }) in row.found.iter().zip(evidence) {
-        let is_the_same = has_found_its_flaw && finding != crate::judge::UNAVAILABLE;
+        let is_the_same = has_found_its_flaw && finding != UNAVAILABLE;
         if failures.contains(&finding.as_str()) && !is_the_same {
+            // A title is the name of its finding, and then a clause.
+            let what = title.split_once(": ").map_or(title.as_str(), |(_, clause)| clause);
             probed.failures.push(Failure {
                 experiment: Some(experiment),
                 finding: finding.clone(),
-                what: format!("the experiment `{}` led to {title}", experiment.name()),
+                what: format!("in the experiment `{}`, {what}", experiment.name()),
                 story: story.clone(),
                 lines: timeline.clone(),
             });

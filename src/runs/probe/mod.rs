@@ -17,7 +17,7 @@ use quorate_nodes::live::{LOGS, MERGED_LOG, RunPaths};
 
 use crate::campaigns::torture::live::can_run_in_parallel;
 use crate::experiments::{INTERRUPTED, Watch, measure_all};
-use crate::judge::Headline;
+use crate::judge::{Headline, TOO_FEW_REPLICAS};
 use crate::record::Recorder;
 use crate::run::operate;
 use crate::store::{RunDir, replace, workload_file};
@@ -105,6 +105,10 @@ impl Plan {
                 _ if probed.gaps.iter().any(|gap| gap == INTERRUPTED) => {}
                 _ => probed.gaps.push(INTERRUPTED.to_owned()),
             }
+        }
+        // Every experiment meets quorums that are too small, and would only say so again.
+        if probed.sizes().iter().any(|(_, size)| size.is_contradicted()) {
+            probed.failures.retain(|failure| failure.finding != TOO_FEW_REPLICAS);
         }
         if let Some(shown) = probed.failed_experiments().first().or(experiments.first()) {
             link_to(dir, *shown);

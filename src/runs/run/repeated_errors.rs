@@ -8,11 +8,12 @@ use std::path::Path;
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::text::without_middle;
-use quorate_harness::support::time::{MILLISECOND, Nanos};
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::support::wording::list;
+use quorate_knowledge::workloads::RunSpec;
 use quorate_nodes::live::{LEADER, LogLine, MERGED_LOG, NEMESIS};
 
-use super::Run;
+use super::{FaultWindow, Run};
 use crate::support::fit::fit_line;
 use crate::support::lines::lines;
 use crate::support::log_level::Level;
@@ -36,12 +37,18 @@ struct Repeated {
 
 impl Run {
     /// Adds what the merged log in the directory of the run has.
-    pub(crate) fn read_repeated_errors(&mut self, dir: &Path) {
+    pub(crate) fn read_repeated_errors(&mut self, workload: &RunSpec, dir: &Path) {
         let service = &mut self.timing.service;
-        let disturbed: Vec<Range<Nanos>> =
-            self.faults.iter().map(|window| window.from..window.to + GRACE).collect();
+        let scale = workload.real().and_then(|real| real.system.internals.campaign);
+        let restart = scale.map_or(1, |scale| scale.slowness) * SECOND;
+        // A fault is recorded once it is complete, and peers complain until a node that was down is back.
+        let time_of = |window: &FaultWindow| {
+            let until = window.to + GRACE + if window.down.is_empty() { 0 } else { restart };
+            window.from.saturating_sub(GRACE)..until
+        };
+        let disturbed: Vec<Range<Nanos>> = self.faults.iter().map(time_of).collect();
         // The kills of the final checks are brief, and leave too little time after them.
-        let of_load = disturbed.iter().filter(|time| time.start < service.ended_at);
+        let of_load = disturbed.iter().filter(|time| time.start + GRACE < service.ended_at);
         let from = of_load.map(|time| time.end).max().unwrap_or(0);
         let is_quiet = |at: Nanos| at >= from && !disturbed.iter().any(|time| time.contains(&at));
         let has_silent_nodes = self.final_reads.iter().any(|reads| !reads.silent_nodes.is_empty());
@@ -84,10 +91,10 @@ fn clauses(
     for (_, repeated) in all.iter().take(ERRORS_MAX) {
         let nodes: SortedSet<&str> = repeated.by_node.keys().map(String::as_str).collect();
         clauses.push(format!(
-            "{} logged this {} times {when}: `{}`",
-            list(&Vec::from_iter(nodes)),
+            "`{}` was logged {} times by {} {when}",
+            fit_line(&without_middle(repeated.last.trim(), QUOTE_MAX)).replace('`', "'"),
             total(repeated),
-            fit_line(&without_middle(repeated.last.trim(), QUOTE_MAX)).replace('`', "'")
+            list(&Vec::from_iter(nodes))
         ));
     }
     clauses
@@ -96,7 +103,6 @@ fn clauses(
 #[cfg(test)]
 mod tests {
     use quorate_harness::support::rng::Seed;
-    use quorate_harness::support::time::SECOND;
     use rand::RngExt as _;
 
     use super::*;
@@ -114,7 +120,7 @@ mod tests {
             }
             let found = clauses(log.into_iter(), &|at| at >= 5 * SECOND, Level::Error, "later");
             assert_eq!(found.len(), usize::from(quiet.iter().any(|count| *count >= 3)));
-            let count = format!("logged this {} times later: `ERROR cannot", quiet[0] + quiet[1]);
+            let count = format!("` was logged {} times by n", quiet[0] + quiet[1]);
             assert!(found.iter().all(|clause| clause.contains(&count)), "{found:?}");
         }
     }

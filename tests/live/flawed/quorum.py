@@ -14,6 +14,7 @@ QUORATE_FLAW selects a mistake:
 - `wall-clock-no-write-back`: both of these mistakes.
 - `no-tie-break`: concurrent writes get equal versions, and each replica keeps the first.
 - `no-sync`: a replica answers before the data is on its disk.
+- `absent-key`: a read that finds no quorum answers "no such key" if its coordinator has none.
 """
 
 import asyncio
@@ -51,6 +52,7 @@ FLAW = chosen_flaw(
     "wall-clock-no-write-back",
     "no-tie-break",
     "no-sync",
+    "absent-key",
 )
 # A repair sends all data in one message.
 REPAIR_TIMEOUT = 3.0
@@ -136,7 +138,12 @@ class Coordinator:
 
     async def read(self, key: str, r: int, w: int) -> list[Any]:
         """Returns the values of the key's cells, except for a tombstone."""
-        replies = await self.broadcast("query", {"key": key}, r)
+        try:
+            replies = await self.broadcast("query", {"key": key}, r)
+        except NoQuorumError:
+            if FLAW == "absent-key" and key not in self.replica.keys:
+                return []
+            raise
         cells: Cells = {}
         for reply in replies[:1] if FLAW == "first-reply-wins" else replies:
             merge(cells, reply)

@@ -53,6 +53,13 @@ impl Nemesis {
         Some(CuedStep { place, cue, earlier })
     }
 
+    /// Lets that wait last until this time at most, instead of for the `within` of its cue.
+    #[doc(hidden)]
+    pub fn wait_for_cue_until(&mut self, step: &CuedStep, until: Nanos) {
+        let plan = &mut self.plans[step.place];
+        plan.next_at = plan.next_at.max(until);
+    }
+
     /// Ends that wait.
     pub fn give_cue(&mut self, step: &CuedStep, outcome: CueOutcome, now: Nanos) {
         let plan = &mut self.plans[step.place];

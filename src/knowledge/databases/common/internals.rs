@@ -121,6 +121,8 @@ pub struct KnownBug {
     pub url: &'static str,
     /// The first version that has it, and the first that has not. Each is empty if it is not known.
     pub versions: [&'static [u32]; 2],
+    /// The most nodes with which it occurs.
+    pub nodes_max: u16,
     /// Whether a node exits. Otherwise, clients or the comparison of the replicas see wrong data.
     pub is_crash: bool,
     /// Parts of lines of the merged log, which has the faults too. All of them have to be there. ` * ` stands for any text.

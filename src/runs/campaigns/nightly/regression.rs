@@ -16,7 +16,7 @@ use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
 use quorate_harness::support::wording::{counted, percent};
-use quorate_knowledge::workloads::{Caveats, Expectation, Experiments, File, RunSpec};
+use quorate_knowledge::workloads::{Caveats, Expectation, File, RunSpec};
 use serde::{Deserialize, Serialize};
 
 use super::examine::{Effort, Observed, of_simulated_run, simulated};
@@ -74,10 +74,6 @@ pub struct RegressionTest {
     /// Whether the run that failed is left out, because it does not fit the cluster any more.
     pub lacks_saved_run: bool,
     is_quick: bool,
-}
-
-fn is_experiment(workload: &RunSpec) -> bool {
-    matches!(workload.lifecycle.experiments, Some(Experiments::Only(_)))
 }
 
 /// The result of a regression test.
@@ -199,7 +195,7 @@ impl RegressionTest {
         let has_repeats = finding.repeats.is_some_and(|repeats| repeats.runs >= REAL_RUNS_MIN);
         // The share of a campaign's runs says nothing about a workload that only has the faults of the failure.
         if !has_repeats
-            && (is_experiment(&self.workload) || self.is_quick && self.workload.is_real())
+            && (self.workload.is_experiment() || self.is_quick && self.workload.is_real())
         {
             return None;
         }
@@ -229,7 +225,7 @@ impl RegressionTest {
     }
 
     fn assumed_rate(&self) -> f64 {
-        if is_experiment(&self.workload) { ASSUMED_RATE_OF_EXPERIMENT } else { ASSUMED_RATE }
+        if self.workload.is_experiment() { ASSUMED_RATE_OF_EXPERIMENT } else { ASSUMED_RATE }
     }
 
     /// How sure it is after so many runs have passed, as a clause.
@@ -248,7 +244,7 @@ impl RegressionTest {
 
     /// The runs that it can have at once, if the machine has room and the user has not chosen a number.
     pub fn usual_jobs(&self) -> Option<u16> {
-        (is_experiment(&self.workload) || self.is_quick).then(|| self.runs_needed().min(12) as u16)
+        (self.workload.is_experiment() || self.is_quick).then(|| self.runs_needed().min(12) as u16)
     }
 
     /// A fix may only stop the saved faults from showing the bug, so the last runs have others.
@@ -497,7 +493,10 @@ impl Regressions {
             Some(Observed { signature, failures, .. }) => {
                 failures.clear();
                 let text = match own {
-                    Some(own) if own.explains(signature) => {
+                    // A quick test may have fewer kinds of faults than the name of its finding.
+                    Some(own)
+                        if own.explains(signature) || test.is_quick && signature.explains(own) =>
+                    {
                         *signature = own.clone();
                         format!("{} in run {done}", own.anomaly)
                     }

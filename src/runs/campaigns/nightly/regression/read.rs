@@ -8,7 +8,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::workloads::{Aspect, Caveats, Expectation, File, RunSpec, slug};
 
-use super::{Regression, RegressionTest, Regressions, is_experiment};
+use super::{Regression, RegressionTest, Regressions};
 use crate::campaigns::nightly::saved::{Record, Saved, without_bug};
 use crate::campaigns::nightly::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
 use crate::campaigns::torture::UNAVAILABLE;
@@ -187,7 +187,7 @@ impl RegressionTest {
             lacks_saved_run,
             is_quick: false,
             // An experiment brings about its flaw on purpose, so other faults would say little about its fix.
-            varied: (saved_is_finding && !is_experiment(&workload))
+            varied: (saved_is_finding && !workload.is_experiment())
                 .then(|| with_other_faults(expecting(campaign)))
                 .flatten(),
             workload: expecting(workload),

@@ -11,6 +11,7 @@ use quorate_harness::support::sorted::SortedMap;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
 use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 
 use super::coverage::Coverage;
 use super::episodes::Ledger;
@@ -22,7 +23,7 @@ const FILE: &str = "schedules.json";
 const FORMAT: Format = Format {
     name: "the schedules of a campaign",
     version: 3,
-    earlier: &[(1, |_, _| Ok(())), (2, |_, _| Ok(()))],
+    earlier: &[(1, |_, _| Ok(())), (2, forget_confirmations)],
 };
 /// The first runs give every activity its turn.
 const FRESH_RUNS: u64 = super::episodes::CYCLE;
@@ -32,6 +33,18 @@ const MUTATIONS_MAX: usize = 8;
 const TEMPLATE_WEIGHT: usize = 30;
 /// A new finding counts like ten new templates.
 const FINDING_WEIGHT: usize = 10 * TEMPLATE_WEIGHT;
+
+/// Version 2 also confirmed an episode whose fault had come before its activity.
+fn forget_confirmations(document: &mut Json, _: &Path) -> Result<()> {
+    let workloads =
+        document["workloads"].as_object_mut().into_iter().flat_map(|all| all.values_mut());
+    for records in
+        workloads.filter_map(|corpus| corpus.pointer_mut("/episodes/records")?.as_object_mut())
+    {
+        records.retain(|_, record| record["is_confirmed"] != true);
+    }
+    Ok(())
+}
 
 /// How to draw a run. It is drawn again for each campaign, so it never has a fault or a setting that today's options exclude.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -84,8 +84,7 @@ impl LiveCampaign {
             let why_untested = match result {
                 Some(Ok(Some(finished))) => {
                     let why = why_untested(run, &finished.row);
-                    let is_new =
-                        failed.iter().all(|known| known.finished.row.found != finished.row.found);
+                    let is_new = is_new(&finished.row, &run.workload, &failed);
                     let is_kept = why.is_none() && needs_own_run(run, &finished.row);
                     let own =
                         Unplaced { variant: run.workload.clone(), finished, dir: dir_of(run) };
@@ -141,6 +140,16 @@ fn why_untested(run: &ExperimentRun, row: &AssessedRow) -> Option<String> {
         );
     }
     row.inconclusive.clone().filter(|_| !needs_own_run(run, row))
+}
+
+/// Whether a run has a finding that none of the earlier ones has. One that has none is only new if it is the first.
+fn is_new(row: &AssessedRow, workload: &RunSpec, earlier: &[Unplaced]) -> bool {
+    let is_known = |finding: &&str| {
+        // Each crash may be another.
+        *finding != NODE_FAILURE
+            && earlier.iter().any(|own| own.finished.row.failures(&own.variant).contains(finding))
+    };
+    earlier.is_empty() || !row.failures(workload).iter().all(is_known)
 }
 
 fn needs_own_run(run: &ExperimentRun, row: &AssessedRow) -> bool {

@@ -74,16 +74,20 @@ impl Activity {
         !self.begun.is_empty()
     }
 
+    /// Whether a fault can be seen to fall inside it.
+    pub(super) fn is_visible(&self) -> bool {
+        self.logged.is_some()
+            || matches!(self.kind, ActivityKind::Recovery | ActivityKind::Maintenance(_))
+    }
+
     /// Whether it is known to be still to come, or under way. A slow node takes longer than any fixed time.
     pub(super) fn is_pending(&self, servers: &mut dyn Servers) -> bool {
-        match (self.logged, self.kind) {
-            (Some(_), _) => !self.has_ended,
-            (None, ActivityKind::Maintenance(_)) => servers.is_maintaining(),
-            (None, ActivityKind::Election) => false,
+        match self.kind {
+            _ if self.has_begun() => !self.has_ended,
+            ActivityKind::Maintenance(_) => servers.is_maintaining(),
+            ActivityKind::Election => false,
             // Each node has to be asked, so the count must not stop at the first.
-            (None, _) => {
-                self.actors.iter().filter(|node| !servers.has_been_healthy(*node)).count() > 0
-            }
+            _ => self.actors.iter().filter(|node| !servers.has_been_healthy(*node)).count() > 0,
         }
     }
 

@@ -88,6 +88,8 @@ pub(super) struct Moments {
     named: BTreeMap<String, bool>,
     /// Whether a fault waits for learned lines, and none has struck at one yet.
     lacks_learned_strike: bool,
+    /// Whether a fault was aimed at an activity that nothing shows.
+    has_struck_blindly: bool,
     rng: Rng,
 }
 
@@ -118,6 +120,7 @@ impl Moments {
             learned: SortedMap::new(),
             waits: Vec::new(),
             strike: None,
+            has_struck_blindly: false,
             unread: Vec::new(),
             look_at: 0,
             named: named.map(|trigger| (trigger.field().1.to_owned(), false)).collect(),
@@ -212,6 +215,12 @@ pub(super) fn note_missed_moments(runner: &mut Runner<'_, impl AnyWorld>) {
     let Some(moments) = &runner.real.moments else { return };
     let store = &mut runner.evidence.timing.service.store;
     store.missed_cue = moments.missed();
+    if moments.has_struck_blindly {
+        let why = "Quorate does not know from which lines of this system's log to tell";
+        store
+            .not_tested
+            .push(format!("whether faults fell inside a catch-up or an election. {why}"));
+    }
     if moments.lacks_learned_strike {
         store.not_tested.push(
             "a fault at a learned line of a log. The faults struck at other times".to_owned(),
@@ -263,6 +272,9 @@ pub(in crate::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nan
         let patience = if matches!(goal, Goal::Time) { 0 } else { PATIENCE };
         (activity, now + patience * step.cue.within)
     });
+    if let Some((_, until)) = &activity {
+        runner.nemesis.wait_for_cue_until(&step, *until);
+    }
     moments.waits.push(Wait {
         activity,
         step,
@@ -333,8 +345,12 @@ pub(super) fn look_for_cues(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) 
         runner.nemesis.give_cue(&wait.step, outcome, now);
     }
     let pause = MILLISECOND.max(PAUSE_FACTOR * (runner.world.now() - now));
-    let ends = moments.waits.iter().map(|wait| wait.until).filter(|until| *until > now);
-    moments.look_at = ends.fold(now + pause, Nanos::min);
+    // The nemesis would end a wait by itself at its last moment, so there has to be a look then.
+    let end_of = |wait: &Wait| match &wait.activity {
+        Some((_, until)) if wait.until <= now => *until,
+        _ => wait.until,
+    };
+    moments.look_at = moments.waits.iter().map(end_of).fold(now + pause, Nanos::min);
 }
 
 /// Before the fault with this index begins on some nodes.
@@ -361,6 +377,7 @@ pub(super) fn judge_strike(runner: &mut Runner<'_, impl AnyWorld>, at: Nanos) {
         activity.read(*node, line);
     }
     moments.unread.extend(lines);
+    moments.has_struck_blindly |= !activity.is_visible();
     if activity.was_disturbed(busy, hit, servers) {
         runner.world.note_fault("moment: that fault fell inside its activity".to_owned());
         runner.evidence.timing.service.store.within_activity.insert(at);

@@ -11,8 +11,6 @@ pub(super) use ledger::Ledger;
 pub(super) use load::Load;
 pub(super) use witness::{Turn, turns};
 
-use std::sync::LazyLock;
-
 use quorate_harness::nemesis::{
     After, Cue, FaultKind, FaultSchedule, NodeRole, Targets, Trigger, WaitFor,
 };
@@ -36,11 +34,8 @@ const STEP_TIME_MAX: Nanos = 4 * SECOND;
 const EPISODES_MAX: usize = 24;
 
 /// The names by which a user chooses activities.
-pub fn activity_names() -> impl Iterator<Item = &'static str> {
-    static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
-        ACTIVITIES.iter().chain([&GRAMMAR]).map(|activity| slug(activity.name)).collect()
-    });
-    NAMES.iter().map(String::as_str)
+pub fn activity_names() -> Vec<String> {
+    ACTIVITIES.iter().chain([&GRAMMAR]).map(|activity| slug(activity.name)).collect()
 }
 
 pub(super) struct Activity {
