@@ -79,7 +79,7 @@ pub(super) struct ProbeArgs {
     /// How long a client waits for an answer. It must exceed the store's own timeouts (default: 12s on real nodes).
     #[arg(long, value_name = "TIME", value_parser = super::number::bounded_duration)]
     timeout: Option<Nanos>,
-    #[arg(long, alias = "experiments", value_name = "NAME", value_delimiter = ',', value_parser = experiment_named,
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = experiment_named,
         help = format!("Only carry out these experiments: {} (default: all that are possible)", Experiments::NAMES.join(", ")))]
     experiment: Vec<Experiment>,
     /// Most experiments that run at once, each on servers of its own (default: as many as the machine has room for).

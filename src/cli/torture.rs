@@ -113,7 +113,7 @@ pub(super) struct TortureArgs {
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
     #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
-    #[arg(long, alias = "activities", value_name = "NAME", value_delimiter = ',', value_parser = activity_named,
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = activity_named,
         help = "Spend a campaign of real servers on these activities alone (default: all take turns, after a probe)",
         long_help = format!("Spend a campaign of real servers on these activities alone: {} (default: all take turns, after a probe)", activity_names().join(", ")))]
     activity: Vec<String>,

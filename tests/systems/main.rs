@@ -3,6 +3,7 @@
 #[macro_use]
 extern crate quorate_test_attribute;
 
+mod activities;
 mod at_length;
 #[path = "../common/attempts.rs"]
 mod attempts;
