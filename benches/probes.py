@@ -33,7 +33,8 @@ def main() -> None:
     programs = [Path(name).resolve() for name in sys.argv[1:]]
     for name, (folder, arguments) in CLUSTERS.items():
         own, other = (seconds(program, folder, arguments) for program in programs)
-        print(f"measured: a probe of {name}: {own:.0f} s beside {other:.0f} s, a ratio of {own / other:.2f}", flush=True)
+        times = f"{own:.0f} s beside {other:.0f} s, a ratio of {own / other:.2f}"
+        print(f"measured: a probe of {name}: {times}", flush=True)
 
 
 if __name__ == "__main__":

@@ -28,8 +28,10 @@ fn main() -> io::Result<()> {
     }
 
     build_in("workloads", &["toml", "py", "yaml", "md"], &out)?;
-    let extensions =
-        ["toml", "py", "yaml", "yml", "txt", "cql", "cfg", "jsonl", "go", "mod", "sum", "sh", "rs"];
+    let extensions = [
+        "toml", "py", "yaml", "yml", "txt", "cql", "cfg", "jsonl", "go", "mod", "sum", "sh", "rs",
+        "md",
+    ];
     build_in("examples", &extensions, &out)
 }
 

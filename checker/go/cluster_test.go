@@ -52,7 +52,7 @@ func expect(t *testing.T, output string, parts ...string) {
 
 func TestWorkloadIsASubtest(t *testing.T) {
 	expect(t, goTest(t, nil, "STORE_TEST=run", "SIZE=3"), "--- PASS: TestStore/majority-abd")
-	expect(t, goTest(t, nil, "STORE_TEST=run", "SIZE=1"), "--- FAIL: TestStore/majority-abd", "read missed")
+	expect(t, goTest(t, nil, "STORE_TEST=run", "SIZE=1"), "--- FAIL: TestStore/majority-abd", "Not linearizable")
 }
 
 func TestEachExperimentIsASubtestAndAFailureShowsTheLogs(t *testing.T) {

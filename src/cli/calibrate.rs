@@ -10,6 +10,7 @@ use quorate_harness::support::time::{Nanos, SECOND, parse_duration};
 use quorate_knowledge::workloads::{File, RunSpec};
 use quorate_output::report::{calibrated, calibrated_json};
 use quorate_runs::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
+use quorate_runs::campaigns::torture::live::Choices;
 use quorate_runs::campaigns::torture::live::LiveCampaign;
 use quorate_runs::campaigns::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
 
@@ -140,7 +141,7 @@ impl CalibrateArgs {
         let (mut store, mut rows) =
             CampaignStore::open_for(dir, &CampaignManifest::of_plan(&plan), &plan.workloads)?;
         let done = (Tally::of_rows(&plan.workloads, &rows), &mut rows);
-        let (choices, quiet) = (&Default::default(), self.output.hides_progress());
+        let (choices, quiet) = (&Choices::default(), self.output.hides_progress());
         live::run(&campaign, &plan, &mut store, done, (None, None), choices, quiet)?;
         Ok(calibrate::live::rates(&subjects, &rows, runs))
     }

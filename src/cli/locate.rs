@@ -3,13 +3,11 @@
 use std::cell::OnceCell;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, Error, Result, bail};
-use clap::ArgMatches;
-use clap::Args;
+use clap::{ArgMatches, Args};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::escape::shell_word;
 use quorate_harness::support::time::Nanos;
@@ -23,6 +21,7 @@ use quorate_runs::support::fit::fit_line;
 
 use super::connect::TlsArgs;
 use super::failure::NoCluster;
+use super::files::write_new;
 use super::interrupt::{Interrupt, any_stop};
 
 const START_MAX: Duration = Duration::from_secs(120);
@@ -81,9 +80,9 @@ fn usual_start_timeout() -> Duration {
 fn keep_logs(logs: &[(String, String)]) -> String {
     let dir = Path::new(START_LOGS).join(date(now()).replace([':', '-'], ""));
     let mut text = String::new();
-    let mut saved = std::fs::create_dir_all(&dir);
+    let mut saved = Ok(());
     for (name, log) in logs {
-        saved = saved.and_then(|()| std::fs::write(dir.join(format!("{}.log", slug(name))), log));
+        saved = saved.and_then(|()| write_new(&dir.join(format!("{}.log", slug(name))), log));
         let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
         for line in &lines[lines.len().saturating_sub(3)..] {
             text += &format!("\n  {name}: {}", fit_line(line));
@@ -91,7 +90,7 @@ fn keep_logs(logs: &[(String, String)]) -> String {
     }
     match saved {
         Ok(()) => format!("; the logs are in {}, and end with:{text}", dir.display()),
-        Err(error) => format!("; the logs could not be saved ({error}), and end with:{text}"),
+        Err(error) => format!("; the logs could not be saved ({error:#}), and end with:{text}"),
     }
 }
 

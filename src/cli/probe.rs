@@ -251,7 +251,7 @@ fn carry_out(
     let probed = Progress::during_steps("probing", args.output.hides_progress(), |describe| {
         let jobs = args.jobs.map_or(usize::MAX, usize::from);
         plan.run(world, (&dir, &paths), jobs, &|experiment| {
-            describe(format!("{name}: {experiment}"))
+            describe(format!("{name}: {experiment}"));
         })
     })?;
     let report = ProbeReport::new(std::slice::from_ref(&probed), 1);

@@ -162,8 +162,9 @@ fn after_an_upgrade_only_the_last_night_of_the_earlier_release_counts_for_assump
 
     // The earlier release has passed this change.
     let first = stores(&shell);
-    night(&shell, QUORUM, "");
     // Nights of the same second need not sort by time.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    night(&shell, QUORUM, "");
     let second = stores(&shell).into_iter().find(|store| !first.contains(store)).unwrap();
     as_of_last_release(&shell);
     assert_eq!(worse(&night(&shell, QUORUM, "")), [].into());

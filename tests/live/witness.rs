@@ -28,7 +28,10 @@ fn a_crash_hides_no_violation_and_its_identifier_has_no_date() {
     if !is_possible() {
         return;
     }
-    let (shell, options) = (single("stale exits", ""), "w.toml --nemesis none --duration 20s");
+    let (shell, options) = (
+        single("stale exits", "[clients]\nkeys = 1\nmix = { read = 1, write = 1 }"),
+        "w.toml --nemesis none --duration 20s",
+    );
     assert_says(&shell, &format!("run {options}"), 1, &["n1 exited unexpectedly", "stale-read"]);
     let findings = ["w.node-failure.fatal-no-handle-is-left ✗", "w.stale-read ✗"];
     assert_says(&shell, &format!("torture {options} --runs 1 --shrink-runs 0"), 1, &findings);
@@ -90,7 +93,7 @@ fn a_cluster_that_does_not_start_leaves_its_reports() {
 }
 
 mod at_length {
-    use super::*;
+    use super::{Command, assert_says, copy_of, fs, is_possible, read_json, single};
 
     #[test(ignore = "takes 3 minutes")]
     fn nodes_that_never_serve_again_are_a_finding_with_their_error_and_a_test() {
@@ -161,7 +164,7 @@ mod at_length {
             shell.quorate("torture raft.toml --activity replication --runs 3 --duration 4s --json");
         let json = read_json(called.out.as_bytes());
         let activities = json["episodes"].as_array().unwrap().iter().map(|own| &own["activity"]);
-        assert_eq!(Vec::from_iter(activities), ["replication"], "{json}");
+        assert_eq!(activities.collect::<Vec<_>>(), ["replication"], "{json}");
         for seed in 1..=3 {
             let variant =
                 fs::read_to_string(shell.path(&format!("torture/runs/{seed}/workload.toml")));

@@ -19,7 +19,8 @@ fn merged_log(system: &str, first: &str) -> String {
     );
     shell.quorate("run w.toml --seed 1 --store runs");
     let run = fs::read_dir(shell.path("runs")).expect("it has run").next().expect("it has run");
-    fs::read_to_string(run.expect("it is readable").path().join("merged.log")).expect("it has a log")
+    fs::read_to_string(run.expect("it is readable").path().join("merged.log"))
+        .expect("it has a log")
 }
 
 /// Between the last restart and each such kill, its victim has logged the beginning, and no node the end.
@@ -29,14 +30,16 @@ fn assert_inside(system: &str, first: &str, begins: &[&str], ends: &[&str]) {
     }
     let log = merged_log(system, first);
     let lines: Vec<&str> = log.lines().collect();
-    let notes = (0..lines.len()).filter(|place| lines[*place].ends_with("fell inside its activity"));
+    let notes =
+        (0..lines.len()).filter(|place| lines[*place].ends_with("fell inside its activity"));
     let mut count = 0;
     for note in notes {
         let kill = lines[note..].iter().find_map(|line| line.split_once("(nemesis) crash: "));
         let victim = format!(" {} ", kill.expect("the kill follows").1);
         let restart = lines[..note].iter().rposition(|line| line.contains("(nemesis) restart"));
         let since = &lines[restart.expect("a restart came first")..note];
-        let own = || since.iter().filter(|line| line.contains(&victim) && !line.contains("(nemesis)"));
+        let own =
+            || since.iter().filter(|line| line.contains(&victim) && !line.contains("(nemesis)"));
         let has = |texts: &[&str]| own().any(|line| texts.iter().any(|text| line.contains(text)));
         assert!(has(begins) && !has(ends), "{system}:\n{}", since.join("\n"));
         count += 1;

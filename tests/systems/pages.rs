@@ -58,7 +58,7 @@ fn each_system_has_a_section_with_its_workloads_and_a_picture() {
             let text = fs::read_to_string(&path).unwrap_or_else(|_| panic!("{name}: {workload}"));
             File::parse(&path, &text).unwrap_or_else(|error| panic!("{error}"));
             assert!(
-                text.contains(&format!("name = \"{name}\"")),
+                ['"', '@'].iter().any(|end| text.contains(&format!("name = \"{name}{end}"))),
                 "{workload} is for another system"
             );
             listed.insert(workload.to_owned());

@@ -4,7 +4,6 @@ use anyhow::{Context, Result};
 use quorate_checker::{Conclusion, Gap};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::escape::shell_path;
-use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::sentence;
 use quorate_harness::world::{LiveError, WorldKind};
@@ -220,7 +219,10 @@ impl Ended<'_> {
                 dir.path(),
                 Symptoms { has_crash: true, has_wrong_data: false },
             );
-            stored.caveats.warnings.iter().chain(&known).for_each(|warning| warn_once(warning));
+            let mut facts = Facts::default();
+            facts.caveats(Mark::Inconclusive, &stored.caveats);
+            facts.entries(Rank::Decides, PUBLISHED, &known);
+            eprint!("{}", view::facts_text(&facts));
             return Err(error).with_context(|| format!("the history recorded so far is in {path}"));
         }
         let mut answer = stored_answer(result);

@@ -221,7 +221,9 @@ impl Plan {
     ) -> Fault {
         let candidates = self.candidates(config.n, earlier, leader);
         let fault = self.draw_among(candidates, config, earlier, leader);
+        // A recording names its nodes, and repeats its run as that was.
         let is_void = self.schedule.directions.role == Some(NodeRole::Follower)
+            && self.schedule.directions.prefer.is_empty()
             && !self.hit.is_empty()
             && held.contains_all(self.hit);
         match candidates.map(|nodes| nodes.difference(held)) {

@@ -112,8 +112,8 @@ fn of_setting(probed: &Probed, has_headline: bool, shared: &[String]) -> Facts {
         facts.listing(Rank::Decides, &table);
     }
     facts.entries(Rank::Decides, "found", &probed.counterexamples());
-    for Failure { what, story, lines, .. } in &probed.failures {
-        let what = Some(sentence(what)).filter(|_| !headline.text.ends_with(what.as_str()));
+    for (place, Failure { what, story, lines, .. }) in probed.failures.iter().enumerate() {
+        let what = Some(sentence(what)).filter(|_| place > 0 || !probed.has_failure_as_headline());
         facts.entry(Rank::Decides, "found", &[what.as_slice(), story].concat().join(" "));
         if !lines.is_empty() {
             facts.listing(Rank::Decides, lines);

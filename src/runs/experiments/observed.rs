@@ -10,6 +10,7 @@ use super::sizes::Absence;
 
 /// The result of a probe.
 #[derive(Debug, Clone, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub struct Probed {
     pub workload: String,
     /// The same in its user's words, with its modes.

@@ -7,10 +7,8 @@ use quorate_knowledge::workloads::{Expectation, RunSpec, Target};
 use quorate_nodes::live::RunPaths;
 
 use super::{Experiment, Failure, Plan, Probed, SEED};
-use crate::campaigns::torture::AssessedRow;
-use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::experiments::{INTERRUPTED, Watch, measure_all};
-use crate::judge::{UNAVAILABLE, summarize_with_grounds};
+use crate::judge::{Judgement, NODE_FAILURE, UNAVAILABLE, found, summarize_with_grounds};
 use crate::record::Recorder;
 use crate::run::{Run, operate, start_world};
 use crate::store::{RunDir, workload_file};
@@ -90,11 +88,15 @@ fn add_findings(probed: &mut Probed, experiment: Experiment, workload: &RunSpec,
     let has_found_its_flaw = !probed.counterexamples().is_empty();
     let workload = &RunSpec { expect: Expectation::Promise, ..workload.clone() };
     let (summary, grounds, explanations) = summarize_with_grounds(workload, run, Budget::GENEROUS);
-    let row = AssessedRow::of(&summary, &grounds, SEED, 0);
+    let is_broken = summary.judgement == Judgement::Broken;
+    if !is_broken && summary.as_expected != Some(false) {
+        return;
+    }
+    let names = found::names(&summary, &grounds);
     // The evidence is in the order of the findings.
     let evidence = grounds.defects.iter().map(|defect| &defect.explanation).chain(&explanations);
-    let failures = row.failures(workload);
-    for (finding, Explanation { title, story, timeline }) in row.found.iter().zip(evidence) {
+    let failures = found::forbidden(&names, is_broken, workload);
+    for (finding, Explanation { title, story, timeline }) in names.iter().zip(evidence) {
         let is_the_same = has_found_its_flaw && finding != UNAVAILABLE;
         if failures.contains(&finding.as_str()) && !is_the_same {
             // A title is the name of its finding, and then a clause.

@@ -15,12 +15,12 @@ use quorate_harness::world::WorldKind;
 use quorate_knowledge::workloads::Target;
 use quorate_nodes::live::{LOGS, MERGED_LOG, RunPaths};
 
-use crate::campaigns::torture::live::can_run_in_parallel;
 use crate::experiments::{INTERRUPTED, Watch, measure_all};
 use crate::judge::{Headline, TOO_FEW_REPLICAS};
 use crate::record::Recorder;
 use crate::run::operate;
 use crate::store::{RunDir, replace, workload_file};
+use crate::support::side_by_side::can_run_in_parallel;
 use crate::support::{extra, side_by_side};
 
 pub use crate::experiments::{

@@ -8,6 +8,13 @@ use super::{Observation, Probed};
 use crate::judge::Headline;
 
 impl Probed {
+    /// Whether the headline is about the first of its failures, which then need not be stated again.
+    pub fn has_failure_as_headline(&self) -> bool {
+        self.sizes().iter().all(|(_, size)| size.contradiction().is_none())
+            && self.violated(true).next().is_none()
+            && !self.failures.is_empty()
+    }
+
     pub fn headline(&self) -> Headline {
         let too_small = self.sizes().into_iter().filter_map(|(operation, size)| {
             let (success, declared) = size.contradiction()?;

@@ -170,25 +170,23 @@ impl Register {
             (false, Current::Always) => self.replacers_by_time(),
             _ => self.replacers_by_context(),
         };
-        let mut missing = self.missing_by_company(&reads);
-        if has_contexts {
-            missing = self
-                .missing_by_context(&reads)
-                .into_iter()
-                .zip(missing)
-                .map(|(one, other)| one.or(other))
-                .collect();
-        }
-        let mut flaws = reads.iter().zip(missing).filter_map(|(read, missing)| {
+        let by_context =
+            if has_contexts { self.missing_by_context(&reads) } else { vec![None; reads.len()] };
+        let missing = by_context.into_iter().zip(self.missing_by_company(&reads));
+        let flaws = reads.iter().zip(missing).filter_map(|(read, (by_context, by_company))| {
             let replaced = read.seen().iter().find_map(|value| {
                 let write = replacers.get(value).filter(|write| write.ret < read.call)?;
                 Some(Mistake::Replaced(*value, write.operation.action))
             });
-            Some(flaw(missing.map(Mistake::Missing).or(replaced)?, read))
+            let direct = by_context.map(Mistake::Missing).or(replaced);
+            Some((direct.is_none(), flaw(direct.or(by_company.map(Mistake::Missing))?, read)))
         });
-        match flaws.next() {
+        let flaws: Vec<(bool, Flaw)> = flaws.collect();
+        let is_settled = current == Current::Always || flaws.len() == reads.len();
+        // A read that revives a value puts it into wrong company, so what only follows from company comes last.
+        match flaws.into_iter().min_by_key(|(is_inferred, _)| *is_inferred) {
             None => Verdict::Holds,
-            Some(first) if current == Current::Always || flaws.count() + 1 == reads.len() => {
+            Some((_, first)) if is_settled => {
                 let replacer = match first.mistake {
                     Mistake::Replaced(value, _) => replacers.get(&value).copied(),
                     _ => None,
@@ -288,7 +286,6 @@ impl Register {
                 company.entry(*value).or_default().extend(siblings);
             }
         }
-        let kept_until = self.kept_until();
         // Reads do not show what a delete has replaced.
         let deletes: Vec<&Completed> =
             self.writes.iter().filter(|write| write.operation.action == Action::DELETE).collect();
@@ -300,8 +297,10 @@ impl Register {
                         .all(|delete| delete.done_by() < write.call || delete.call > read.ret)
             };
             // A context is certain. A store that returns a value beside its replacement does not refute it.
-            let is_replaced =
-                |value: &Value| kept_until.get(value).is_some_and(|until| *until < read.ret);
+            let is_replaced = |value: &Value| {
+                let mut writes = read.seen().iter().filter_map(|other| self.writer(*other));
+                writes.any(|write| write.seen().contains(value))
+            };
             company[read.seen().first()?].iter().copied().find(|value| {
                 read.seen().iter().all(|other| other != value && company[other].contains(value))
                     && self.writer(*value).is_some_and(is_due)

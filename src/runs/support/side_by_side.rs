@@ -7,6 +7,8 @@ use std::thread::{self, available_parallelism, sleep};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use quorate_harness::program::Interface;
+use quorate_knowledge::workloads::{RunSpec, Target};
 use quorate_platform::memory::Memory;
 use quorate_platform::os::kernel_file;
 
@@ -76,7 +78,7 @@ fn run<Job: Sync, Done: Send>(
             let running: Vec<usize> =
                 (0..threads.len()).filter(|job| !threads[*job].is_finished()).collect();
             // Only now, since a job that has just ended may be a reason to stop.
-            let is_wanted = goes_on(&Vec::from_iter(running.iter().map(|job| &jobs[*job])));
+            let is_wanted = goes_on(&running.iter().map(|job| &jobs[*job]).collect::<Vec<_>>());
             let next = jobs.get(threads.len()).filter(|_| is_wanted);
             if next.is_none() && running.is_empty() {
                 break;
@@ -107,12 +109,15 @@ fn run<Job: Sync, Done: Send>(
     })
 }
 
+/// Does a job, and calls its second argument once the cluster of that job has started.
+type Work<'w, Job, Done> = dyn Fn(&Job, &dyn Fn()) -> Done + Sync + 'w;
+
 /// Like [`run`], for work that fails if its cluster does not start. If the first one does not, no others are tried. A later one
 /// may have lacked room, so it is tried again alone.
 pub(crate) fn start_each<Job: Sync, Done: Send>(
     jobs: &[Job],
     most: usize,
-    work: &(dyn Fn(&Job, &dyn Fn()) -> Result<Done> + Sync),
+    work: &Work<'_, Job, Result<Done>>,
     goes_on: &dyn Fn(&[&Job]) -> bool,
 ) -> Vec<Option<Result<Done>>> {
     let (has_started, has_failed) = (AtomicBool::new(false), AtomicBool::new(false));
@@ -132,6 +137,20 @@ pub(crate) fn start_each<Job: Sync, Done: Send>(
         }
     }
     results
+}
+
+/// Whether a process can run several clusters of a workload at once. Others might share addresses or files.
+pub fn can_run_in_parallel(workload: &RunSpec) -> bool {
+    let is_maelstrom = workload
+        .program()
+        .is_some_and(|program| matches!(program.interface, Interface::Maelstrom(_)));
+    is_maelstrom || cores_per_cluster(workload).is_some()
+}
+
+/// The cores that a cluster of a real system needs; `None` unless its clusters are known to keep to their namespaces.
+pub fn cores_per_cluster(workload: &RunSpec) -> Option<usize> {
+    let Target::Installed(choice) = &workload.target else { return None };
+    Some(choice.system.internals.campaign?.cores)
 }
 
 #[cfg(test)]

@@ -135,7 +135,9 @@ fn the_page_is_current() {
         if name == "mysql" {
             page.text("[MySQL and MariaDB](../systems/README.md#mysql) are only tested with `--connect`. See also [Galera](#galera).");
         }
-        let own = workloads.extract_if(.., |(system, _)| system.split('@').next() == Some(name)).map(|(_, row)| row);
+        let own = workloads
+            .extract_if(.., |(system, _)| system.split('@').next() == Some(name))
+            .map(|(_, row)| row);
         page.table(["Workload", "What it shows"], own);
     }
     assert!(workloads.is_empty(), "no section has {workloads:?}");

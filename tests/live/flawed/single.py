@@ -1,6 +1,6 @@
 """A store of one node, whose arguments say how it fails.
 
-- `stale`: every third read returns the value before the last write.
+- `stale`: every third read returns the first value of its key.
 - `exits`: it exits after 150 requests, with a line that begins with the date.
 - `stuck`: after a restart, it refuses every request, and logs why.
 - `complains`: it logs an error at each request, and serves it.
@@ -24,7 +24,7 @@ class Store:
         self.journal = Journal()
         self.values: dict[str, str] = dict(self.journal.read())
         self.journal.rewrite(self.values.items())
-        self.older: dict[str, str] = {}
+        self.first: dict[str, str] = {}
         self.requests = self.active = 0
         self.jammed_until = 0.0
 
@@ -48,9 +48,9 @@ class Store:
             return 500, "not now"
         if request.method == "GET":
             is_stale = "stale" in FLAWS and self.requests > 30 and self.requests % 3 == 0
-            value = (self.older if is_stale else self.values).get(request.name)
+            value = (self.first if is_stale else self.values).get(request.name)
             return (404, "") if value is None else (200, value)
-        self.older[request.name] = self.values.get(request.name, request.body)
+        self.first.setdefault(request.name, request.body)
         self.values[request.name] = request.body
         self.journal.append([request.name, request.body])
         self.journal.sync()

@@ -7,14 +7,14 @@ use std::ops::Deref;
 use quorate_checker::{Assessment, Conclusion, Verdict};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sorted::SortedMap;
-use quorate_knowledge::workloads::{Caveats, RunSpec, ZOMBIE_READ};
+use quorate_knowledge::workloads::{Caveats, RunSpec};
 use serde::{Deserialize, Serialize};
 
+use super::Row;
 use super::impact::{Impact, Metric};
 use super::trial::is_zero;
-use super::{Row, UNAVAILABLE};
 use crate::experiments::MeasuredQuorums;
-use crate::judge::{Grounds, Judgement, Summary};
+use crate::judge::{Grounds, Judgement, Summary, found};
 
 /// A line of the store. The words of its [`Row`] are for people and other programs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -90,18 +90,7 @@ pub fn failures(mut rows: Vec<AssessedRow>) -> Vec<AssessedRow> {
 impl AssessedRow {
     /// The result of a run with `ops` operations, as the first trial of the first workload.
     pub(crate) fn of(summary: &Summary, grounds: &Grounds, seed: Seed, ops: u64) -> Self {
-        let mut found: Vec<String> =
-            grounds.defects.iter().map(|it| it.finding.to_owned()).collect();
-        found.extend(summary.anomalies.iter().map(ToString::to_string));
-        found.extend(
-            (summary.is_stuck || grounds.has_too_much_downtime).then(|| UNAVAILABLE.to_owned()),
-        );
-        // The name comes last, since the class before it identifies the finding in an archive.
-        if let Some(first) = grounds.findings.first()
-            && summary.symptoms.anomaly_on(&first.key, first.anomaly).is_zombie_read
-        {
-            found.push(ZOMBIE_READ.to_owned());
-        }
+        let found = found::names(summary, grounds);
         let is_kept = summary.verdict == Verdict::Valid && summary.judgement != Judgement::Broken;
         let row = Row {
             trial: 0,

@@ -6,16 +6,13 @@ use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::simulator::{Detail, number};
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{Expectation, RunSpec, ZOMBIE_READ};
+use quorate_knowledge::workloads::{RunSpec, ZOMBIE_READ};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
-use super::live::NODE_FAILURE;
 use super::{AssessedRow, Search, impact, swarm};
 use crate::campaigns::guided::{Check, Failure, GuidedSearch};
-use crate::judge::{
-    DEFECTS, Judgement, OUT_OF_BUDGET, Summary, UNAVAILABLE, summarize_with_grounds,
-};
+use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, UNAVAILABLE, found, summarize_with_grounds};
 use crate::record::Recorder;
 use crate::run::{FaultWindow, Run, SimulatedRun, simulate_with};
 
@@ -90,37 +87,8 @@ impl Row {
         if !self.is_failure() {
             return Vec::new();
         }
-        // Each variant has its own guarantee, so its row only has the findings that this forbids.
-        if !workload.varied.is_empty() && !self.found.is_empty() {
-            return self
-                .found
-                .iter()
-                .map(String::as_str)
-                .filter(|found| *found != ZOMBIE_READ)
-                .collect();
-        }
-        let (condition, is_broken) = (
-            workload.promise().condition,
-            self.judgement.as_deref() == Some(Judgement::Broken.name()),
-        );
-        let forbids_loss = workload.durability().needs_final_reads();
-        let is_anomaly = |found: &&str| Anomaly::try_from((*found).to_owned()).is_ok();
-        let is_forbidden = |found: &&str| {
-            workload.expect == Expectation::Linearizable
-                || is_broken && condition == Condition::Linearizable
-                || forbids_loss
-                    && [Anomaly::LostWrite, Anomaly::LostElement].map(Anomaly::name).contains(found)
-                || is_broken
-                    && Anomaly::try_from((*found).to_owned()).is_ok_and(|it| condition.forbids(it))
-        };
-        let found = || self.found.iter().map(String::as_str);
-        let mut failures: Vec<&str> = found().filter(|found| DEFECTS.contains(found)).collect();
-        failures.extend(found().filter(is_anomaly).filter(is_forbidden));
-        if failures.is_empty() && is_broken && self.finding() != Some(UNAVAILABLE) {
-            failures.extend(found().find(is_anomaly));
-        }
-        failures.extend(found().filter(|found| [UNAVAILABLE, NODE_FAILURE].contains(found)));
-        if failures.is_empty() { vec![self.finding().unwrap_or("unexpected")] } else { failures }
+        let is_broken = self.judgement.as_deref() == Some(Judgement::Broken.name());
+        found::forbidden(&self.found, is_broken, workload)
     }
 }
 

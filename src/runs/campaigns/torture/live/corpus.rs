@@ -35,6 +35,7 @@ const TEMPLATE_WEIGHT: usize = 30;
 const FINDING_WEIGHT: usize = 10 * TEMPLATE_WEIGHT;
 
 /// Version 2 also confirmed an episode whose fault had come before its activity.
+#[expect(clippy::unnecessary_wraps, reason = "every migration has this type")]
 fn forget_confirmations(document: &mut Json, _: &Path) -> Result<()> {
     let workloads =
         document["workloads"].as_object_mut().into_iter().flat_map(|all| all.values_mut());

@@ -89,9 +89,9 @@ impl LiveCampaign {
                     let own =
                         Unplaced { variant: run.workload.clone(), finished, dir: dir_of(run) };
                     if is_kept && is_new {
-                        failed.push(own)
+                        failed.push(own);
                     } else {
-                        others.push(own)
+                        others.push(own);
                     }
                     why
                 }
@@ -118,7 +118,9 @@ impl LiveCampaign {
             );
         }
         if let Some(first) = failed.first_mut() {
-            others.iter().for_each(|other| absorb(&mut first.finished.row, &other.finished.row));
+            for other in &others {
+                absorb(&mut first.finished.row, &other.finished.row);
+            }
             caveats_of(&mut first.finished.row).not_tested.splice(..0, not_tested);
         }
         // If none has ended, their logs may say why.

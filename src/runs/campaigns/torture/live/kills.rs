@@ -195,7 +195,7 @@ mod tests {
                     2
                 );
                 assert_eq!(
-                    Vec::from_iter(read.iter().map(|(_, line)| line)),
+                    read.iter().map(|(_, line)| line).collect::<Vec<_>>(),
                     ["Reading snapshot /d/n1/snapshot.0"]
                 );
             }

@@ -35,7 +35,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use quorate_checker::Cancel;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{Aspect, File, RunSpec, Target};
+use quorate_knowledge::workloads::{Aspect, File, RunSpec};
 use quorate_nodes::live::{LOGS, MERGED_LOG, MESSAGE_LOG};
 use rustc_hash::FxHashSet;
 
@@ -60,8 +60,8 @@ pub use scope::Scope;
 pub use shrink::Repeats;
 pub use trials::{Choices, Limits};
 
-/// Finding: a node exited by itself, or violated the protocol of its interface.
-pub const NODE_FAILURE: &str = "node-failure";
+pub use crate::judge::NODE_FAILURE;
+pub use crate::support::side_by_side::{can_run_in_parallel, cores_per_cluster};
 
 const WORKLOAD: &str = "workload.toml";
 const NEAR_MISSES: &str = "near-misses.json";
@@ -115,17 +115,6 @@ impl Finished {
             .extend(is_zombie_read.then(|| quorate_knowledge::workloads::ZOMBIE_READ.to_owned()));
         self
     }
-}
-
-/// Whether a process can run several clusters of a workload at once. Others might share addresses or files.
-pub fn can_run_in_parallel(workload: &RunSpec) -> bool {
-    variant::has_messages(workload) || cores_per_cluster(workload).is_some()
-}
-
-/// The cores that a cluster of a real system needs; `None` unless its clusters are known to keep to their namespaces.
-pub fn cores_per_cluster(workload: &RunSpec) -> Option<usize> {
-    let Target::Installed(choice) = &workload.target else { return None };
-    Some(choice.system.internals.campaign?.cores)
 }
 
 impl LiveCampaign {

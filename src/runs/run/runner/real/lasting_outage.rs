@@ -1,5 +1,5 @@
 //! Tells nodes that no longer serve from nodes that are slow. After a long wait for their recovery, they are only accused if
-//! the machine had room for them, and if they also fail a client with much patience.
+//! the machine had room for them, and if they also fail a client with a long timeout.
 
 use quorate_harness::client::Operation;
 use quorate_harness::nemesis::FaultKind;

@@ -27,7 +27,7 @@ const NEW_LINE_WEIGHT: f64 = 6.0;
 /// The same if the log shows that the line is inside the activity. A fault just after it can still find a bug.
 const INSIDE_WEIGHT: f64 = 40.0;
 /// A fault waits for an activity that is still to come for so many times its `within` at most.
-const PATIENCE: Nanos = 8;
+const WAIT_FACTOR: Nanos = 8;
 /// A server that logs its requests may have a new template in every line.
 const LINES_MAX: usize = 200;
 
@@ -269,8 +269,8 @@ pub(in crate::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nan
             workload.real().map_or(&[][..], |real| real.system.internals.logged_activities);
         let activity =
             Activity::after((cause, after), (step.hit_before(), workload.config.n), logged);
-        let patience = if matches!(goal, Goal::Time) { 0 } else { PATIENCE };
-        (activity, now + patience * step.cue.within)
+        let factor = if matches!(goal, Goal::Time) { 0 } else { WAIT_FACTOR };
+        (activity, now + factor * step.cue.within)
     });
     if let Some((_, until)) = &activity {
         runner.nemesis.wait_for_cue_until(&step, *until);

@@ -53,7 +53,7 @@ impl Ledger {
         if let Some(lacking) = chosen.iter().find(|name| !offered.contains(*name)) {
             anyhow::bail!(
                 "--activity {lacking}: this cluster cannot have it on this machine; expected {}",
-                or_list(&Vec::from_iter(offered.iter().map(String::as_str)))
+                or_list(&offered.iter().map(String::as_str).collect::<Vec<_>>())
             );
         }
         self.possible = possible;
