@@ -53,7 +53,8 @@ const EXAMPLES: &str = "Examples:
 
 A test fails with its first run that fails. It passes after as many runs as
 would almost surely show the unchanged bug. Real nodes then have 8 runs with
-other faults; a simulated test has its script and 20 to 1,000 further runs.
+other faults, unless the test is an experiment of a probe. A simulated test
+has its script and 20 to 1,000 further runs.
 A fix that only makes the bug rarer can pass, and the result says how rare.
 
 Exit codes: 0 all tests passed, 1 a bug exists, 2 too few runs or a damaged file.";

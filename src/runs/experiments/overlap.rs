@@ -12,6 +12,8 @@ use super::{Reply, Request, sizes};
 
 /// The number of sets of nodes through which a write is looked for.
 const READ_SETS_MAX: usize = 4;
+/// The further elections in which a node that has missed an update may become the leader.
+const ELECTIONS_MAX: usize = 3;
 
 /// What some replicas are to miss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,11 +90,51 @@ fn plan_readers(
 }
 
 /// Updates keys through one smallest set of nodes, and then reads them only through other smallest sets.
+///
+/// A leader repairs the nodes that it reaches, so some flaws only show if a node that has missed the update wins the election.
+/// That is a race, which is repeated.
 pub(super) fn after(driver: &mut Driver<'_>, update: Update) -> Observed {
     let sizes = sizes::needed(driver)?;
-    let writers = &driver.nodes[..sizes[1]].to_vec();
+    let leader = driver.leader();
+    let observation = read_after(driver, sizes[1], update, plan_readers(driver, sizes, update))?;
+    let is_race = observation == Observation::Held
+        && leader.is_some()
+        && sizes[1] < driver.nodes.len()
+        && !driver.plan.workload.target.is_existing();
+    if !is_race {
+        return Ok(observation);
+    }
+    for _ in 0..ELECTIONS_MAX {
+        driver.recover()?;
+        // The leader is the first node, and the first set has the fewest writers.
+        let sets = plan_readers(driver, sizes, update).into_iter();
+        let without_leader =
+            sets.filter(|(nodes, are_apart)| !are_apart && !nodes.contains(&driver.nodes[0]));
+        let (readers, lagging) =
+            (without_leader.take(1).collect(), driver.nodes[sizes[1]..].to_vec());
+        match read_after(driver, sizes[1], update, readers)? {
+            Observation::Held
+                if driver.leader().is_none_or(|leader| !lagging.contains(&leader)) => {}
+            violated @ Observation::Violated(_) => return Ok(violated),
+            _ => return Ok(observation),
+        }
+    }
+    driver.unserved.insert(
+        "a new leader that has missed a write, since no such node won an election".to_owned(),
+    );
+    Ok(observation)
+}
+
+/// Updates keys through the first `w` nodes, and then reads them through each of these sets.
+fn read_after(
+    driver: &mut Driver<'_>,
+    w: usize,
+    update: Update,
+    sets: Vec<(Vec<NodeId>, bool)>,
+) -> Observed {
+    let writers = &driver.nodes[..w].to_vec();
     let mut all = Vec::new();
-    for (nodes, are_apart) in plan_readers(driver, sizes, update) {
+    for (nodes, are_apart) in sets {
         let old =
             if update == Update::FirstWrite { ByKey::new() } else { driver.written_keys()? };
         let keys = if old.is_empty() { driver.fresh_keys() } else { keys_of(&old) };

@@ -3,7 +3,7 @@
 use quorate_checker::EventKind;
 use quorate_harness::nemesis::{Change, FaultKind};
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::time::show_duration;
+use quorate_harness::support::time::{MILLISECOND, Nanos, show_duration};
 
 use super::catalogue::{Experiment, SKEW};
 use super::driver::{ByKey, Driver, Stop, by_key, keys_of, reads, reads_through_each};
@@ -197,6 +197,9 @@ fn absent_key(driver: &mut Driver<'_>) -> Observed {
     }))
 }
 
+/// How often the nodes are asked for their new leader.
+const ELECTION_POLL: Nanos = 50 * MILLISECOND;
+
 /// Pauses the leader, writes through its successor, and resumes it, cut off, with reads waiting.
 fn lease(driver: &mut Driver<'_>, attempt: usize) -> Observed {
     let Some(leader) = driver.leader() else { return Ok(skipped("no leader is known")) };
@@ -204,6 +207,11 @@ fn lease(driver: &mut Driver<'_>, attempt: usize) -> Observed {
     let old = driver.written_keys()?;
     driver.inject(&FaultKind::PAUSE, Change::Pause(vec![leader]))?;
     driver.connect_only(&others)?;
+    // A write that is forwarded to the paused leader would wait for a timeout, and a lease may expire meanwhile.
+    let until = driver.now() + 2 * driver.plan.expiry;
+    while driver.now() < until && driver.leader().is_none_or(|current| current == leader) {
+        driver.sleep(ELECTION_POLL)?;
+    }
     let new = by_key(driver.insist(|driver| driver.writes(&others, &keys_of(&old)))?);
     if new.is_empty() {
         return Ok(skipped("no other node took over"));

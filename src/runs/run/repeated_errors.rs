@@ -58,7 +58,35 @@ impl Run {
         let when = if disturbed.is_empty() { "without any fault" } else { "after the last fault" };
         service.store.repeated_errors =
             clauses(lines(&dir.join(MERGED_LOG)), &is_quiet, least, when);
+        // A node that hangs may have said why once, during the fault.
+        if let Some(outage) = service.store.lasting_outage {
+            let names: Vec<&str> =
+                outage.nodes.iter().map(|node| &*workload.node_names[usize::from(node)]).collect();
+            if service.store.repeated_errors.is_empty() {
+                service.store.repeated_errors = last_errors(lines(&dir.join(MERGED_LOG)), &names);
+            }
+        }
     }
+}
+
+fn quoted(line: &str) -> String {
+    format!("`{}`", fit_line(&without_middle(line.trim(), QUOTE_MAX)).replace('`', "'"))
+}
+
+/// The last error of each node, first those of the `silent` ones. Another node may be what they wait for.
+fn last_errors(log: impl Iterator<Item = String>, silent: &[&str]) -> Vec<String> {
+    let mut last = SortedMap::<(bool, String), String>::new();
+    for line in log {
+        if let Some(LogLine { at: Some(_), source, text }) = LogLine::parse(&line)
+            && ![NEMESIS, LEADER].contains(&source)
+            && !text.starts_with(char::is_whitespace)
+            && Level::of(text) <= Level::Error
+        {
+            last.insert((!silent.contains(&source), source.to_owned()), quoted(text));
+        }
+    }
+    let clause = |((_, node), quote)| format!("{quote} is the last error in the log of {node}");
+    last.into_iter().take(ERRORS_MAX).map(clause).collect()
 }
 
 /// The most serious and most frequent lines of the quiet times, with their nodes.
@@ -91,8 +119,8 @@ fn clauses(
     for (_, repeated) in all.iter().take(ERRORS_MAX) {
         let nodes: SortedSet<&str> = repeated.by_node.keys().map(String::as_str).collect();
         clauses.push(format!(
-            "`{}` was logged {} times by {} {when}",
-            fit_line(&without_middle(repeated.last.trim(), QUOTE_MAX)).replace('`', "'"),
+            "{} was logged {} times by {} {when}",
+            quoted(&repeated.last),
             total(repeated),
             list(&Vec::from_iter(nodes))
         ));
@@ -106,6 +134,20 @@ mod tests {
     use rand::RngExt as _;
 
     use super::*;
+
+    #[test]
+    fn the_last_errors_of_silent_nodes_come_first() {
+        let log =
+            ["n1 ERROR early", "n2 ERROR frozen", "n1 ERROR late", "n2 INFO idle", "n3 INFO idle"];
+        let log = log.into_iter().map(|line| format!("T 1.000000 {line}"));
+        assert_eq!(
+            last_errors(log, &["n2"]),
+            [
+                "`ERROR frozen` is the last error in the log of n2",
+                "`ERROR late` is the last error in the log of n1"
+            ]
+        );
+    }
 
     #[test]
     fn an_error_is_quoted_exactly_if_one_node_repeats_it_in_quiet_times() {

@@ -37,9 +37,8 @@ const VARIED_RUNS: u64 = 8;
 /// The fewest and the most runs of a quick test on real nodes, and the chance to show the bug that it aims at.
 const QUICK_RUNS: (u64, u64) = (2, 6);
 const QUICK_CHANCE: f64 = 0.9;
-/// How likely a run is to show a bug if that was not measured: for any workload, and for an experiment.
+/// How likely a run is to show a bug if that was not measured.
 const ASSUMED_RATE: f64 = 0.5;
-const ASSUMED_RATE_OF_EXPERIMENT: f64 = 0.8;
 /// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
 const SIMULATED_RUNS: (u64, u64) = (20, 1000);
 /// The most runs that are started for each conclusive one. Some variants of every workload test nothing.
@@ -192,7 +191,10 @@ impl RegressionTest {
     /// How likely a run is to show the unchanged bug. The runs of a campaign had other workloads, so repeats of this one say more.
     fn rate(&self) -> Option<f64> {
         let finding = &self.saved.as_ref()?.finding;
-        let has_repeats = finding.repeats.is_some_and(|repeats| repeats.runs >= REAL_RUNS_MIN);
+        // Even a single repeat that missed the bug speaks against the assumed rate.
+        let has_repeats = finding.repeats.is_some_and(|repeats| {
+            repeats.runs >= REAL_RUNS_MIN || repeats.failures < repeats.runs
+        });
         // The share of a campaign's runs says nothing about a workload that only has the faults of the failure.
         if !has_repeats
             && (self.workload.is_experiment() || self.is_quick && self.workload.is_real())
@@ -205,6 +207,9 @@ impl RegressionTest {
             Some(Repeats { failures, runs: runs @ REAL_RUNS_MIN.. }) => {
                 cautious_rate(failures, runs)
             }
+            Some(Repeats { failures, runs }) if failures < runs => {
+                of_campaign.min(cautious_rate(failures + 1, runs + 1))
+            }
             _ => of_campaign,
         })
     }
@@ -212,7 +217,7 @@ impl RegressionTest {
     /// The number of runs that a pass needs: as many as would show the unchanged bug with 99 % confidence, and those with
     /// other faults.
     pub fn runs_needed(&self) -> u64 {
-        let rate = self.rate().unwrap_or(self.assumed_rate());
+        let rate = self.rate().unwrap_or(ASSUMED_RATE);
         let runs = trials_for_99_percent(rate).expect("the rate is above 0");
         match (self.workload.is_real(), self.is_quick) {
             (true, false) => runs.max(REAL_RUNS_MIN) + self.varied_runs(),
@@ -224,13 +229,9 @@ impl RegressionTest {
         }
     }
 
-    fn assumed_rate(&self) -> f64 {
-        if self.workload.is_experiment() { ASSUMED_RATE_OF_EXPERIMENT } else { ASSUMED_RATE }
-    }
-
     /// How sure it is after so many runs have passed, as a clause.
     pub fn confidence(&self, passed: u64) -> String {
-        let rate = self.rate().unwrap_or(self.assumed_rate());
+        let rate = self.rate().unwrap_or(ASSUMED_RATE);
         // Runs with other faults have no known rate.
         let counted = passed.min(self.runs_needed() - self.varied_runs());
         let chance = (at_least_once(rate, counted) * 100.0).floor().min(99.0) / 100.0;

@@ -104,7 +104,9 @@ impl LiveCampaign {
                 None | Some(Ok(None)) => Some("the time was up".to_owned()),
             };
             if let Some(why) = why_untested {
-                not_tested.push(format!("whether {}: {why}", run.experiment.property()));
+                let property = run.experiment.property();
+                let why = why.trim_end_matches(&format!(", so it is open whether {property}"));
+                not_tested.push(format!("whether {property}: {why}"));
             }
         }
         if failed.is_empty() {

@@ -216,7 +216,8 @@ pub(super) fn note_missed_moments(runner: &mut Runner<'_, impl AnyWorld>) {
     let store = &mut runner.evidence.timing.service.store;
     store.missed_cue = moments.missed();
     if moments.has_struck_blindly {
-        let why = "Quorate does not know from which lines of this system's log to tell";
+        let why =
+            "Quorate does not know which lines of this system's log mark their beginning and end";
         store
             .not_tested
             .push(format!("whether faults fell inside a catch-up or an election. {why}"));
