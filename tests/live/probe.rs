@@ -69,13 +69,13 @@ mod at_length {
 
     use super::{CASES, assert_probed, copy_of, is_possible, read_json};
 
-    /// Probes mostly wait, so several run at once.
-    #[test(ignore = "takes 6 minutes")]
+    /// Each probe has several clusters, so two at once keep two cores busy.
+    #[test(ignore = "takes 40 minutes")]
     fn each_flaw_is_found_in_ten_of_ten_probes_and_no_correct_store_is_accused() {
         if is_possible() {
             thread::scope(|scope| {
-                for _ in 0..5 {
-                    scope.spawn(|| CASES.repeat(2).into_iter().for_each(assert_probed));
+                for _ in 0..2 {
+                    scope.spawn(|| CASES.repeat(5).into_iter().for_each(assert_probed));
                 }
             });
         }

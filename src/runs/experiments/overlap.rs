@@ -3,6 +3,7 @@
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::{Change, FaultKind};
 use quorate_harness::protocol::{Key, NodeId};
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_knowledge::databases::live::RealCluster;
 
 use super::driver::{ByKey, Driver, Stop, by_key, keys_of, reads, reads_through_each};
@@ -14,6 +15,12 @@ use super::{Reply, Request, sizes};
 const READ_SETS_MAX: usize = 4;
 /// The further elections in which a node that has missed an update may become the leader.
 const ELECTIONS_MAX: usize = 3;
+/// None begins later than this after the first, or a store with slow elections would take most of the time of its probe.
+const ELECTIONS_TIME_MAX: Nanos = 12 * SECOND;
+
+/// The attempts to interrupt a write, and the delay of a fault after which a store may have given that write up.
+const INTERRUPTIONS_MAX: usize = 6;
+const INTERRUPTION_TIME_MAX: Nanos = 150 * MILLISECOND;
 
 /// What some replicas are to miss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,7 +111,11 @@ pub(super) fn after(driver: &mut Driver<'_>, update: Update) -> Observed {
     if !is_race {
         return Ok(observation);
     }
+    let until = driver.now() + ELECTIONS_TIME_MAX;
     for _ in 0..ELECTIONS_MAX {
+        if driver.now() > until {
+            break;
+        }
         driver.recover()?;
         // The leader is the first node, and the first set has the fewest writers.
         let sets = plan_readers(driver, sizes, update).into_iter();
@@ -210,8 +221,20 @@ fn read_sets(nodes: &[NodeId], size: usize, writers: &[NodeId]) -> Vec<Vec<NodeI
     firsts.into_iter().take(READ_SETS_MAX - 1).chain([0]).map(from).collect()
 }
 
-/// Leaves a write on one replica, reads it there, and then reads without that replica.
+/// Leaves a write on one replica, reads it there, and then reads without that replica. It is tried again if a busy machine
+/// has let the writes time out before they were interrupted.
 pub(super) fn write_back(driver: &mut Driver<'_>) -> Observed {
+    for _ in 1..INTERRUPTIONS_MAX {
+        let mut was_late = false;
+        match try_write_back(driver, &mut was_late)? {
+            Observation::Skipped(_) if was_late => driver.recover()?,
+            observation => return Ok(observation),
+        }
+    }
+    try_write_back(driver, &mut false)
+}
+
+fn try_write_back(driver: &mut Driver<'_>, was_late: &mut bool) -> Observed {
     let [r, w] = sizes::needed(driver)?;
     let nodes = driver.nodes.clone();
     if w == 1 {
@@ -227,7 +250,8 @@ pub(super) fn write_back(driver: &mut Driver<'_>) -> Observed {
         keys.split_at(if driver.plan.can_interrupt_writes() { keys.len() / 2 } else { 0 });
     if !early.is_empty() {
         let writes = driver.writes(lone, early);
-        cut_after_first_round(driver, writes)?;
+        *was_late = cut_after_first_round(driver, writes)? > INTERRUPTION_TIME_MAX
+            && !driver.plan.workload.target.is_existing();
     }
     driver.connect_only(lone)?;
     let writes = driver.writes(lone, late);
@@ -267,12 +291,15 @@ pub(super) fn write_back(driver: &mut Driver<'_>) -> Observed {
 
 /// Lets writes through the first node have one round trip to the others. A store that asks a quorum for the latest version
 /// then only stores them there. The questions wait in the buffers of paused nodes, until the links are cut in one direction.
-fn cut_after_first_round(driver: &mut Driver<'_>, writes: Vec<Request>) -> Result<(), Stop> {
+/// Returns how much longer than planned they have waited.
+fn cut_after_first_round(driver: &mut Driver<'_>, writes: Vec<Request>) -> Result<Nanos, Stop> {
     let (lone, others) = (driver.nodes[0], driver.nodes[1..].to_vec());
     driver.inject(&FaultKind::PAUSE, Change::Pause(others.clone()))?;
+    let planned = driver.now() + driver.plan.settling / 4;
     driver.send(writes)?;
     driver.sleep(driver.plan.settling / 4)?;
     driver.cut_only(others.iter().map(|other| (lone, *other)).collect())?;
     driver.end_faults()?;
-    driver.settle()
+    let delay = driver.now().saturating_sub(planned);
+    driver.settle().map(|()| delay)
 }
