@@ -30,7 +30,7 @@ fn main() -> io::Result<()> {
     build_in("workloads", &["toml", "py", "yaml", "md"], &out)?;
     let extensions = [
         "toml", "py", "yaml", "yml", "txt", "cql", "cfg", "jsonl", "go", "mod", "sum", "sh", "rs",
-        "md",
+        "md", "java",
     ];
     build_in("examples", &extensions, &out)
 }

@@ -205,7 +205,29 @@ impl Event {
                 return Err(among(missing(line, "f", expected), &event.extra));
             }
         };
-        Ok(event)
+        Ok(event.aside_if_of_own_rule())
+    }
+
+    /// The field that marks an operation which only a rule of the user understands.
+    #[doc(hidden)]
+    pub const OWN_RULE: &str = "own_rule";
+
+    /// No model knows such an operation. It keeps its position as an event of the nemesis, with its process as `client`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn aside_if_of_own_rule(mut self) -> Self {
+        if let Process::Client(process) = self.process
+            && self.is_of_own_rule()
+        {
+            self.extra.push(("client".into(), Datum::Int(process.into())));
+            self.process = Process::Nemesis;
+        }
+        self
+    }
+
+    #[doc(hidden)]
+    pub fn is_of_own_rule(&self) -> bool {
+        self.extra(Self::OWN_RULE) == Some(&Datum::Bool(true))
     }
 }
 

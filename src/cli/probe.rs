@@ -38,7 +38,8 @@ const EXAMPLES: &str = "Examples:
       only one experiment";
 
 /// The options of a run for which a probe has no use.
-const UNUSED: [&str; 8] = [
+const UNUSED: [&str; 9] = [
+    "object",
     "clients",
     "keys",
     "read-fraction",

@@ -89,6 +89,10 @@ pub(super) struct TargetArgs {
     like: Option<String>,
     #[command(flatten)]
     database: DatabaseArgs,
+    /// What clients operate on: register, set, counter, list, rw-register, bank, queue, log, mutex, fenced-mutex, lease,
+    /// id-generator, … (default: that of the workload).
+    #[arg(long, value_name = "OBJECT")]
+    object: Option<String>,
     /// Number of clients, each with one operation at a time.
     #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
     clients: Option<i64>,
@@ -396,6 +400,7 @@ impl TargetArgs {
             expect: self.expect.clone().or(expect).or(self.usual_expectation(path)),
             ..if is_deployment { Overrides::default() } else { sizes.overrides()? }
         });
+        file.set_object(self.object.as_deref());
         self.set_mix(&mut file)?;
         self.set_up_system(&mut file, has_system)?;
         if starts_deployment {

@@ -143,6 +143,8 @@ impl Life<'_> {
         let mut run = recorded.with_context(so_far)?;
         if matches!(workload.target, Target::Installed(_)) {
             run.read_repeated_errors(workload, dir.path());
+            run.search_logs(workload, dir.path());
+            run.ask_rule(workload, dir.path(), self.paths.cancel);
         }
         self.save_end(&run, digest?)?;
         let (seed, failure) = (self.info.seed, run.timing.service.store.node_failure.take());

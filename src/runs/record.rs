@@ -11,7 +11,7 @@ use quorate_checker::{
 };
 use quorate_harness::client::{Action, Classified, LockAction, Operation, Procedure, corrupt_text};
 use quorate_harness::nemesis::Fault;
-use quorate_harness::protocol::{Object, Value};
+use quorate_harness::protocol::{Key, Object, Value};
 use quorate_harness::support::time::Nanos;
 
 pub use gaps::{gaps_beside, save_gaps_beside};
@@ -212,6 +212,26 @@ impl<'f> Recorder<'f> {
         self.record(&event)
     }
 
+    /// Records an event of an operation that only a rule of the user understands: its function, its key and its value.
+    pub(crate) fn own(
+        &mut self,
+        time: Nanos,
+        (process, kind): (u32, EventKind),
+        (f, key, value): (&'static str, Key, Datum),
+        error: Option<&str>,
+    ) -> Result<(), RecordError> {
+        let time = self.in_order(time);
+        let mut event = Event {
+            key: Some(Datum::Int(key.into())),
+            value,
+            ..self.event(time, Process::Client(process), kind, f)
+        };
+        event.extra.extend(self.node.clone().map(|node| ("node".into(), node)));
+        event.extra.extend(error.map(|error| ("error".into(), Datum::text(error))));
+        event.extra.push((Event::OWN_RULE.into(), Datum::Bool(true)));
+        self.record_as(&event.clone().aside_if_of_own_rule(), &event)
+    }
+
     /// Records that all faults have ended and the settling time has passed.
     pub fn settled(&mut self, time: Nanos) -> Result<(), RecordError> {
         let time = self.in_order(time);
@@ -347,6 +367,11 @@ impl<'f> Recorder<'f> {
     }
 
     fn record(&mut self, event: &Event) -> Result<(), RecordError> {
+        self.record_as(event, event)
+    }
+
+    /// Gives the checker an event, and the file the form from which a reader would make it.
+    fn record_as(&mut self, event: &Event, written: &Event) -> Result<(), RecordError> {
         self.index += 1;
         match &mut self.builder {
             Some(builder) if is_register(self.object) => builder.push(event)?,
@@ -361,13 +386,13 @@ impl<'f> Recorder<'f> {
         }
         if let Some(file) = self.file.as_deref_mut() {
             let first = self.origin.take().map(|origin| {
-                let mut first = event.clone();
+                let mut first = written.clone();
                 first.extra.push(("origin".into(), Datum::text(&origin)));
                 first
             });
-            let event = first.as_ref().unwrap_or(event);
             self.line.clear();
-            write_jsonl(&mut self.line, event)?;
+            write_jsonl(&mut self.line, first.as_ref().unwrap_or(written))?;
+            let event = first.as_ref().filter(|_| !event.is_of_own_rule()).unwrap_or(event);
             file.write_all(&self.line)?;
             self.observer.iter_mut().for_each(|observer| observer(event));
         }

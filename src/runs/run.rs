@@ -6,7 +6,9 @@
 mod assignment;
 mod bounds;
 mod faults;
+mod forbidden_lines;
 mod object_ops;
+mod own_rule;
 mod repeated_errors;
 mod replicas;
 mod runner;

@@ -19,11 +19,11 @@ use serde::{Deserialize, Serialize};
 pub use service::Service;
 pub(crate) use stalls::Availability;
 pub(crate) use store::{
-    Absence, AuditRestart, BrokenRule, Contradiction, Disagreement, Divergence, FinalWrites, Hang,
-    LastingOutage, MissingWrites, NodeFailure, Remains, Replicas, ReplicasByCall, Shortfall,
-    VersionedOp,
+    Absence, AuditRestart, BrokenRule, Contradiction, Disagreement, Divergence, FinalWrites,
+    ForbiddenLine, Hang, LastingOutage, MissingWrites, NodeFailure, Remains, Replicas,
+    ReplicasByCall, Shortfall, VersionedOp,
 };
-pub use store::{ReplicaComparison, StoreEvidence};
+pub use store::{ReplicaComparison, RuleAnswer, StoreEvidence};
 
 /// The number of significant digits that are kept.
 const DIGITS: u8 = 2;

@@ -29,6 +29,7 @@ mod retries;
 mod shell;
 #[path = "../common/skip.rs"]
 mod skip;
+mod suites;
 mod supervised;
 mod survival;
 #[cfg(feature = "tls")]

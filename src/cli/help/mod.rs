@@ -54,7 +54,7 @@ const SUBJECTS: [(&str, &str); 21] = [
     ),
     (
         "Clients",
-        "clients keys ops rate writers readers ops_per_client sweep ycsb share_of_reads delete_fraction distribution value_size duration warm_up threads \
+        "object clients keys ops rate writers readers ops_per_client sweep ycsb share_of_reads delete_fraction distribution value_size duration warm_up threads \
          preload preload_rate token_aware multiplex",
     ),
     ("Faults", "nemesis conditions lost_writes crashes duplicates skews timers"),

@@ -22,6 +22,7 @@ use quorate_runs::run::{Cut, Run};
 use quorate_runs::store::{RunDir, RunInfo};
 use quorate_runs::story::Story;
 use quorate_runs::support::extra;
+use quorate_runs::timing::RuleAnswer;
 use quorate_runs::trace::Trace;
 use std::path::Path;
 
@@ -285,6 +286,14 @@ impl Ended<'_> {
             contexts,
         };
         let mut answer = report.answer();
+        if let Some(RuleAnswer::Valid(reason)) = &timing.service.store.rule {
+            let text = if reason.is_empty() {
+                "It holds.".to_owned()
+            } else {
+                format!("It holds: {reason}.")
+            };
+            answer.facts.entry(Rank::Decides, "own rule", &text);
+        }
         let mut warnings = Vec::from_iter(checked.cut.map(what_helps));
         if checked.was_stopped && checked.cut.is_none() {
             let by = if self.was_interrupted {

@@ -11,6 +11,7 @@ use hyper::{HeaderMap, Request as HttpRequest, Uri};
 use quorate_harness::client::{
     Action, Client, KnownError, Operation, Request, Response, corrupt_text,
 };
+use quorate_harness::object::Returns;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::protocol::promise::Condition;
 use quorate_knowledge::cluster::http::{Http, NoAnswer};
@@ -19,7 +20,7 @@ use quorate_knowledge::cluster::own_server::{
 };
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::{Cluster, Member};
-use quorate_knowledge::databases::own::functions;
+use quorate_knowledge::databases::own::functions::{self, Message};
 use serde_json::Value as Json;
 
 /// Nodes that disagree about their leader may send a client in a circle.
@@ -58,23 +59,29 @@ impl Templated {
     async fn send(
         &mut self,
         mut node: NodeId,
-        operation: Operation,
+        (process, operation): (u32, Operation),
+        message: &Message,
         template: &RequestTemplate,
     ) -> Result<Response, NoAnswer> {
         let context = Some(self.context.take())
             .filter(|_| operation.action != Action::Read)
             .unwrap_or_default();
-        let variables = [variables(operation), self.settings.clone()].concat();
-        let fill = |template: &str, context: String| {
-            filled(template, &[&variables[..], &[("CONTEXT", context)]].concat())
+        let of_client = [&self.settings[..], &[("PROCESS", process.to_string())]].concat();
+        let fill = |template: &str, arguments: fn(&Json) -> String, context: String| {
+            filled(
+                template,
+                &[&variables(message, arguments), &of_client, &[("CONTEXT", context)][..]].concat(),
+            )
         };
-        let mut path = fill(&template.path, context::in_path(&context));
-        let body = fill(&template.body, context::in_body(&context, &template.body));
+        let mut path = fill(&template.path, context::in_path, context::in_path(&context));
+        let body =
+            fill(&template.body, Json::to_string, context::in_body(&context, &template.body));
         for _ in 0..=REDIRECTS_MAX {
             let mut request = HttpRequest::builder().method(template.method.clone()).uri(&path);
             for (name, value) in &self.api.headers {
                 if !context.is_null() || variables_in(value).all(|name| name != "CONTEXT") {
-                    request = request.header(name, fill(value, context::in_header(&context)));
+                    request = request
+                        .header(name, fill(value, Json::to_string, context::in_header(&context)));
                 }
             }
             let has_type = request.headers_ref().is_some_and(|all| all.contains_key(CONTENT_TYPE));
@@ -90,8 +97,13 @@ impl Templated {
             let Some(location) =
                 location.filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
             else {
-                let response =
-                    meaning(&self.api, self.cluster.spec(), operation, answer.status, &said);
+                let response = meaning(
+                    &self.api,
+                    self.cluster.spec(),
+                    (operation, message),
+                    answer.status,
+                    &said,
+                );
                 return Ok(self.keep_context(response, &headers, &said));
             };
             match self.target(node, location) {
@@ -147,14 +159,17 @@ impl Templated {
 }
 
 impl Client for Templated {
-    async fn invoke(&mut self, Request { node, operation, .. }: Request) -> Response {
+    async fn invoke(&mut self, Request { node, operation, process }: Request) -> Response {
         let api = Arc::clone(&self.api);
+        let Some(message) = Message::of(self.cluster.spec(), operation) else {
+            return Response::Unavailable;
+        };
         let name = match operation.action {
-            Action::Cas { expected: None, .. } => "create",
-            action => functions::name(self.cluster.spec().clients.object, action),
+            Action::Cas { expected: None, .. } => functions::CREATE,
+            _ => message.name,
         };
         let Some(template) = api.templates.get(name) else { return Response::Unavailable };
-        match self.send(node, operation, template).await {
+        match self.send(node, (process, operation), &message, template).await {
             Ok(response) => response,
             Err(NoAnswer::Refused) => Response::Refused,
             Err(NoAnswer::Broken) => Response::ConnectionLost,
@@ -166,28 +181,39 @@ impl Client for Templated {
     }
 }
 
-fn variables(Operation { key, action }: Operation) -> Vec<(&'static str, String)> {
-    let expected = if let Action::Cas { expected, .. } = action { expected } else { None };
-    let all =
-        [("KEY", Some(key.into())), ("VALUE", functions::argument(action)), ("EXPECTED", expected)];
-    all.into_iter().filter_map(|(name, number)| Some((name, number?.to_string()))).collect()
+/// The arguments of an operation by their names in templates, each as `text` writes it.
+fn variables(message: &Message, text: fn(&Json) -> String) -> Vec<(&'static str, String)> {
+    const NAMES: [&str; 10] =
+        ["KEY", "VALUE", "EXPECTED", "TXN", "FROM", "TO", "AMOUNT", "OFFSET", "TOKEN", "ROW"];
+    let variable = |(argument, value): &(&str, Json)| {
+        Some((NAMES.into_iter().find(|name| name.eq_ignore_ascii_case(argument))?, text(value)))
+    };
+    message.arguments.iter().filter_map(variable).collect()
 }
 
 /// Interprets a response. Whatever the workload does not explain has an unknown outcome.
 fn meaning(
     api: &HttpApi,
     spec: &ClusterSpec,
-    operation: Operation,
+    (operation, message): (Operation, &Message),
     status: u16,
     body: &str,
 ) -> Response {
     let text = format!("{status} {}", body.trim());
     let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&text));
     let unknown = |text: &str| Response::Error(KnownError::UNKNOWN.with_text(text));
-    let read = |json: &Json| functions::found_in(spec, operation.key, json);
-    let is_read = functions::is_read(operation.action);
+    let malformed = |text: &str| match message.returns() {
+        Returns::Value if operation.action == Action::Read => Response::malformed(text),
+        _ => message.malformed(text),
+    };
+    let read =
+        |json: &Json| message.response(spec, operation, json).unwrap_or_else(|| malformed(&text));
+    let is_read = message.returns().may_be_missing();
     let at = |pointer: &String| {
-        context::select(&serde_json::from_str(body).ok()?, &filled(pointer, &variables(operation)))
+        context::select(
+            &serde_json::from_str(body).ok()?,
+            &filled(pointer, &variables(message, Json::to_string)),
+        )
     };
     let siblings = api.siblings.as_ref().and_then(at);
     let has_several = || {
@@ -199,19 +225,24 @@ fn meaning(
     match (operation.action, spec.classified(&text)) {
         (Action::Cas { .. }, _) if is_among(&api.differs) => Response::Error(&DIFFERS),
         (_, Some(error)) => Response::Error(error),
+        _ if message.may_be_rejected() && is_among(&api.rejected) => Response::REJECTED,
         _ if is_read && is_among(&api.missing) => read(&Json::Null),
         (Action::DELETE, _) if is_among(&api.missing) => deleted_nothing(spec),
         _ if !is_success => unknown(&text),
-        _ if is_read => {
+        _ if !is_read && !api.ok.is_empty() && !is_among(&api.ok) && message.call.is_some() => {
+            unknown(&text)
+        }
+        _ if message.call.is_none() => read(&whole(body)),
+        // Two empty bodies would be the same identifier.
+        _ if message.returns() == Returns::Anything && body.trim().is_empty() => malformed(&text),
+        _ if message.returns() != Returns::Nothing => {
             let found = match &api.value {
                 Some(pointer)
                     if siblings.as_ref().and_then(Json::as_array).is_none_or(Vec::is_empty) =>
                 {
                     at(pointer).or(siblings)
                 }
-                _ => siblings.or_else(|| {
-                    Some(serde_json::from_str(body).unwrap_or_else(|_| body.trim().into()))
-                }),
+                _ => siblings.or_else(|| Some(whole(body))),
             };
             let no_value = || match serde_json::from_str::<Json>(body) {
                 Ok(_) => format!("{text} (no value at the pointer in `value`)"),
@@ -219,18 +250,22 @@ fn meaning(
             };
             match found.as_ref().map(read) {
                 // This may be an error, a lost key or a corrupt document. Only the workload can say which.
-                None if matches!(status, 200 | 300) => Response::malformed(&no_value()),
+                None if matches!(status, 200 | 300) => malformed(&no_value()),
                 None => unknown(&no_value()),
                 // A status such as 202 does not claim that its body is the value.
                 Some(found) if status != 200 && found.found().and_then(corrupt_text).is_some() => {
-                    Response::malformed(&text)
+                    malformed(&text)
                 }
                 Some(found) => found,
             }
         }
-        _ if api.ok.is_empty() || is_among(&api.ok) => Response::Written,
-        _ => unknown(&text),
+        _ => read(&Json::Null),
     }
+}
+
+/// A body as JSON, or else as a string.
+fn whole(body: &str) -> Json {
+    serde_json::from_str(body).unwrap_or_else(|_| body.trim().into())
 }
 
 /// The response to a delete that has found no key. Some stores record it all the same, and others do not. That only makes no
@@ -273,7 +308,8 @@ mod tests {
         let workload = File::parse("w.toml".as_ref(), &text).unwrap().to_spec().unwrap();
         let spec = workload.real().unwrap().spec();
         let ServerInterface::Http(api) = &spec.server.as_ref().unwrap().interface else { panic!() };
-        meaning(api, spec, Operation { key: 7, action }, status, body)
+        let operation = Operation { key: 7, action };
+        meaning(api, spec, (operation, &Message::of(spec, operation).unwrap()), status, body)
     }
 
     #[test]

@@ -93,6 +93,25 @@ impl Action {
     #[doc(hidden)]
     pub const DELETE: Self = Self::Write(protocol::TOMBSTONE);
 
+    /// The most operations that a rule of the user can name.
+    #[doc(hidden)]
+    pub const OWN_MAX: usize = 64;
+
+    /// The operation at this place among those of a rule of the user, with a value from 0 on. For the same reason as a delete,
+    /// it is no variant, but an echo of a negative number.
+    #[doc(hidden)]
+    pub fn own(place: usize, value: Value) -> Self {
+        Self::Echo(!(value * Self::OWN_MAX as Value + place as Value))
+    }
+
+    /// The place and the value of [`Self::own`]; `None` for any other action.
+    #[doc(hidden)]
+    #[inline]
+    pub fn as_own(self) -> Option<(usize, Value)> {
+        let Self::Echo(number @ ..0) = self else { return None };
+        Some((!number as usize % Self::OWN_MAX, !number / Self::OWN_MAX as Value))
+    }
+
     /// The name used in histories.
     pub fn name(self) -> &'static str {
         match self {

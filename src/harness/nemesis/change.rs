@@ -2,9 +2,9 @@
 
 use quorate_checker::Datum;
 
-use super::StoreEvent;
 use super::directions::Trigger;
 use super::draw::Targets;
+use super::{FaultKind, OwnEffect, StoreEvent};
 use crate::protocol::NodeId;
 
 /// One direction of a link: the sender and the receiver.
@@ -77,6 +77,12 @@ pub enum Change {
     /// Cuts all links of a node, so that it will need a snapshot to catch up.
     Isolate(NodeId, Vec<Link>),
     Event(StoreEvent),
+    /// Begins or ends a fault that the workload defines.
+    Own {
+        kind: &'static FaultKind,
+        nodes: Vec<NodeId>,
+        is_on: bool,
+    },
 }
 
 /// What an operator can ask a running node to do.
@@ -127,6 +133,7 @@ impl Change {
             Self::RemoveMembers(nodes) | Self::AddMembers(nodes) => Self::AddMembers(nodes),
             Self::Isolate(_, links) => Self::Heal(links),
             Self::Event(event) => Self::Event(event.undo()),
+            Self::Own { kind, nodes, .. } => Self::Own { kind, nodes, is_on: false },
             Self::Pause(nodes) | Self::Resume(nodes) => Self::Resume(nodes),
             Self::SetClocks(offsets) => {
                 Self::SetClocks(offsets.into_iter().map(|(node, _)| (node, 0)).collect())
@@ -151,6 +158,7 @@ impl Change {
             | Self::AddMembers(nodes)
             | Self::FillDisks(nodes)
             | Self::FreeDisks(nodes) => nodes,
+            Self::Own { kind, nodes, .. } if kind.is_own_restart() => nodes,
             Self::Event(
                 StoreEvent::LoseDisk(node, _)
                 | StoreEvent::ComeBack(node, _)
@@ -216,6 +224,12 @@ impl Change {
                 vec![("replicas", Datum::Int((*count).into()))]
             }
             Self::Event(_) => Vec::new(),
+            Self::Own { kind, nodes: hit, .. } => match kind.own {
+                Some(OwnEffect::Kill(service) | OwnEffect::Pause(service)) => {
+                    vec![("service", Datum::text(service))]
+                }
+                _ => vec![nodes(hit)],
+            },
             Self::Heal(hit) => vec![links(hit)],
             Self::Messages(action) => vec![links(&action.links)],
             Self::Wipe(hit)

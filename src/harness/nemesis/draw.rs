@@ -3,6 +3,7 @@
 use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
+use super::FaultKind;
 use super::change::{Change, Damage, DamageKind, Link, MessageAction, Staleness};
 use super::directions::{Directions, NodeRole};
 use crate::protocol::{Configuration, NodeId, NodeSet};
@@ -86,6 +87,7 @@ impl Targets {
 
 /// The state from which a fault is drawn.
 pub(crate) struct Draw<'a> {
+    pub(super) kind: &'static FaultKind,
     pub(super) config: &'a Configuration,
     pub(super) rng: &'a mut Rng,
     /// Returns the current leader, if known; a random node takes its place otherwise.

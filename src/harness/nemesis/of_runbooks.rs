@@ -34,6 +34,6 @@ impl FaultKind {
     /// All kinds that a history can have.
     #[doc(hidden)]
     pub fn recorded() -> impl Iterator<Item = &'static Self> {
-        Self::KINDS.iter().copied().chain(Self::OF_RUNBOOKS)
+        Self::KINDS.iter().copied().chain(Self::OF_RUNBOOKS).chain(Self::defined())
     }
 }

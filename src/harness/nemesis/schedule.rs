@@ -259,6 +259,7 @@ impl Plan {
             .filter(|_| directions.role == Some(NodeRole::Feeder))
             .and_then(|hit| hit.iter().next());
         let mut draw = Draw {
+            kind,
             config,
             rng,
             leader,

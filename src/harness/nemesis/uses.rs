@@ -74,6 +74,9 @@ impl FaultKind {
     #[doc(hidden)]
     pub fn uses(&self) -> Uses {
         let row = USES.iter().find(|(kind, _)| *kind == self);
+        if self.own.is_some() {
+            return OF_REAL_NODES;
+        }
         // A program may define a kind of its own through the library.
         row.map_or([NotModelled(Safety, "Quorate does not know it"); 4], |(_, uses)| *uses)
     }

@@ -10,6 +10,7 @@ pub fn targets_in_words(value: &Datum) -> String {
     let entry = |(name, value): &(Datum, Datum)| match (name.as_name().unwrap_or_default(), value) {
         ("shape", _) | ("lose-unsynced", Datum::Bool(false)) => None,
         ("lose-unsynced", _) => Some("with a power failure".to_owned()),
+        ("service", service) => Some(names([service].into_iter())),
         ("nodes", Datum::List(nodes)) => Some(names(nodes.iter())),
         ("cuts", Datum::List(links)) => Some(by_sender(links, "cannot reach")),
         ("links", Datum::List(links)) => Some(by_sender(links, "to")),

@@ -3,7 +3,7 @@
 use quorate_checker::{Object as Model, Outcome};
 
 use super::requirement::{Requirement, ok};
-use super::{Draw, ObjectKind, ObjectOp, Words};
+use super::{Call, Draw, ObjectKind, ObjectOp, Returns, Words};
 use crate::client::{Action, LockAction};
 use crate::promise::Condition;
 
@@ -28,6 +28,10 @@ const RELEASED: Requirement = Requirement::Nowhere(
 );
 
 pub(super) const MUTEX: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("lock", "acquire", &["key"], Returns::Nothing).rejectable(),
+        Call::new("unlock", "release", &["key"], Returns::Nothing).rejectable(),
+    ],
     functions: &["acquire"],
     read: ACQUIRE,
     write: |_| ACQUIRE,
@@ -42,6 +46,10 @@ pub(super) const MUTEX: ObjectKind = ObjectKind {
 };
 
 pub(super) const FENCED_MUTEX: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("acquire", "acquire", &["key"], Returns::Token).rejectable(),
+        Call::new("release", "release", &["key", "token"], Returns::Nothing).rejectable(),
+    ],
     model: Model::FencedMutex,
     // A stale read only makes the compare-and-set fail.
     relies_on: Some(Condition::Sequential),
@@ -51,6 +59,11 @@ pub(super) const FENCED_MUTEX: ObjectKind = ObjectKind {
 };
 
 pub(super) const LEASE: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("acquire_lease", "acquire", &["key"], Returns::Token).rejectable(),
+        Call::new("release_lease", "release", &["key", "token"], Returns::Nothing).rejectable(),
+        Call::new("fenced_write", "write", &["key", "token"], Returns::Nothing).rejectable(),
+    ],
     ops_per_key: None,
     fields: &["fencing"],
     model: Model::Lease,

@@ -2,11 +2,15 @@
 
 use quorate_checker::Object as Model;
 
-use super::{ObjectKind, ReadAtTheEnd, Words};
+use super::{Call, ObjectKind, ReadAtTheEnd, Returns, Words};
 use crate::client::Action;
 use crate::promise::Condition;
 
 pub(super) const QUEUE: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("enqueue", "enqueue", &["key", "value"], Returns::Nothing),
+        Call::new("dequeue", "dequeue", &["key"], Returns::Value),
+    ],
     functions: &["dequeue", "enqueue"],
     read: Action::Dequeue,
     write: Action::Enqueue,
@@ -26,6 +30,10 @@ pub(super) const QUEUE: ObjectKind = ObjectKind {
 };
 
 pub(super) const LOG: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("send", "send", &["key", "value"], Returns::Offset),
+        Call::new("poll", "poll", &["key", "offset"], Returns::Record),
+    ],
     functions: &["poll", "send"],
     read: Action::Poll(0),
     write: Action::Send,

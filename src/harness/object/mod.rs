@@ -1,6 +1,7 @@
 //! The kinds of objects that clients operate on. Each is declared in one place: how its operations are drawn, its
-//! defaults, its final reads, its model and guarantee, what a test of it requires, and its words.
+//! calls, its defaults, its final reads, its model and guarantee, what a test of it requires, and its words.
 
+mod call;
 mod draw;
 mod locks;
 mod messages;
@@ -18,6 +19,8 @@ use crate::promise::Condition;
 use crate::protocol::{Object, Value};
 use requirement::Requirement;
 
+pub(crate) use call::any;
+pub use call::{Call, Returns, register_value};
 pub(crate) use draw::Draw;
 pub use draw::{Drawn, SET_SIZE, Values};
 pub use operation::{ObjectOp, Span, Spans, keys_of, paired};
@@ -60,6 +63,8 @@ pub struct ObjectKind {
     pub write: fn(Value) -> Action,
     /// The result of a read in the history, given the value in the response.
     pub result: fn(Option<Value>) -> Datum,
+    /// Its functions as a server outside Quorate gets them.
+    pub calls: &'static [Call],
     /// How operations are drawn.
     pub(crate) draw: Draw,
     /// It is replaced by a new one after this many unique values.
@@ -136,6 +141,7 @@ impl ObjectKind {
     /// The properties that most kinds share.
     const BASE: Self = Self {
         functions: &["read", "write"],
+        calls: &[],
         read: Action::Read,
         write: Action::Write,
         result: |value| value.map_or(Datum::Nil, Datum::Int),

@@ -4,12 +4,18 @@ use quorate_checker::{Datum, Object as Model};
 use rand::RngExt as _;
 
 use super::requirement::{Requirement, ok};
-use super::{Draw, Drawn, ObjectKind, SET_SIZE, Values, Words};
+use super::{Call, Draw, Drawn, ObjectKind, Returns, SET_SIZE, Values, Words};
 use crate::client::Action;
 use crate::protocol::Value;
 use crate::support::rng::Rng;
 
 pub(super) const REGISTER: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("read", "read", &["key"], Returns::Value),
+        Call::new("write", "write", &["key", "value"], Returns::Nothing),
+        Call::new("cas", "cas", &["key", "expected", "value"], Returns::Nothing),
+        Call::new("delete", "delete", &["key"], Returns::Nothing),
+    ],
     functions: &["read", "write", "cas"],
     draw: Draw::Value(Drawn::new_value),
     fields: &["writers", "values"],
@@ -18,6 +24,10 @@ pub(super) const REGISTER: ObjectKind = ObjectKind {
 };
 
 pub(super) const COUNTER: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("increment", "add", &["key", "value"], Returns::Nothing),
+        Call::new("read_counter", "read", &["key"], Returns::Value),
+    ],
     functions: &["read", "add"],
     write: Action::Add,
     result: |count| Datum::Int(count.unwrap_or(0)),
@@ -38,6 +48,10 @@ pub(super) const COUNTER: ObjectKind = ObjectKind {
 };
 
 pub(super) const SET: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("add", "add", &["key", "value"], Returns::Nothing),
+        Call::new("read_set", "read", &["key"], Returns::Set),
+    ],
     functions: &["read", "add"],
     write: Action::Insert,
     result: elements,

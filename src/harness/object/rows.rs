@@ -5,7 +5,7 @@ use rand::RngExt as _;
 
 use super::registers::SET;
 use super::requirement::{Requirement, is_read_during, items, ok};
-use super::{Draw, ObjectKind, ObjectOp, SET_SIZE, Spans, Words};
+use super::{Call, Draw, ObjectKind, ObjectOp, Returns, SET_SIZE, Spans, Words};
 use crate::client::{Action, GROUP_SIZE, OPENING_BALANCE, Procedure};
 use crate::promise::Condition;
 use crate::protocol::Value;
@@ -15,6 +15,11 @@ use crate::support::rng::Rng;
 pub(super) const SNAPSHOTS: Condition = Condition::Isolated(Isolation::SnapshotIsolation);
 
 pub(super) const BANK: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("transfer", "transfer", &["key", "from", "to", "amount"], Returns::Nothing)
+            .rejectable(),
+        Call::new("read_balances", "read", &["key"], Returns::Balances),
+    ],
     functions: &["read", "transfer"],
     read: Action::Call(Procedure::ReadBalances),
     write: |amount| Action::Call(Procedure::Transfer { from: 0, to: 1, amount }),
@@ -41,6 +46,7 @@ pub(super) const BANK: ObjectKind = ObjectKind {
 };
 
 pub(super) const ADYA_G2: ObjectKind = ObjectKind {
+    calls: &[Call::new("insert_if_none", "insert", &["key", "row"], Returns::Nothing).rejectable()],
     functions: &["insert"],
     read: Action::Call(Procedure::InsertIfNone(0)),
     write: |row| Action::Call(Procedure::InsertIfNone(row as u8)),
@@ -67,6 +73,10 @@ pub(super) const ADYA_G2: ObjectKind = ObjectKind {
 };
 
 pub(super) const MONOTONIC: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("increment_row", "inc", &["key", "row"], Returns::Count).rejectable(),
+        Call::new("read_counters", "read", &["key"], Returns::Counters),
+    ],
     functions: &["read", "inc"],
     read: Action::Call(Procedure::ReadCounters),
     write: |counter| Action::Call(Procedure::Increment(counter as u8)),
@@ -87,6 +97,10 @@ pub(super) const MONOTONIC: ObjectKind = ObjectKind {
 };
 
 pub(super) const CAUSAL_REVERSE: ObjectKind = ObjectKind {
+    calls: &[
+        Call::new("insert_row", "add", &["key", "row"], Returns::Nothing).rejectable(),
+        Call::new("read_rows", "read", &["key"], Returns::Set),
+    ],
     functions: SET.functions,
     read: Action::Call(Procedure::ReadRows),
     write: |row| Action::Call(Procedure::Insert(row as u8)),

@@ -2,15 +2,18 @@
 
 use quorate_checker::Object as Model;
 
-use super::{Draw, ObjectKind};
+use super::{Call, Draw, ObjectKind, Returns};
 use crate::client::Action;
 use crate::promise::Condition;
 
 pub(super) const ID_GENERATOR: ObjectKind = ObjectKind {
+    calls: &[Call::new("generate", "generate", &[], Returns::Anything)],
     functions: &["generate"],
     read: Action::Generate,
     write: |_| Action::Generate,
     draw: Draw::Action(|_| Action::Generate),
+    // A request names no generator, so all identifiers must differ.
+    keys: 1,
     model: Model::UniqueIds,
     strongest: Condition::Correct,
     is_per_node: true,
@@ -18,6 +21,7 @@ pub(super) const ID_GENERATOR: ObjectKind = ObjectKind {
 };
 
 pub(super) const ECHO: ObjectKind = ObjectKind {
+    calls: &[Call::new("echo", "echo", &["value"], Returns::Anything)],
     functions: &["echo"],
     read: Action::Echo(0),
     write: Action::Echo,

@@ -6,12 +6,13 @@ use quorate_checker::{Datum, Isolation, Object as Model, Outcome};
 
 use super::requirement::{Requirement, items, ok};
 use super::rows::SNAPSHOTS;
-use super::{Draw, ObjectKind, ObjectOp, ReadAtTheEnd, Words};
+use super::{Call, Draw, ObjectKind, ObjectOp, ReadAtTheEnd, Returns, Words};
 use crate::client::{ACCESSES_MAX, Action, Transaction};
 use crate::promise::Condition;
 use crate::protocol::Value;
 
 pub(super) const RW_REGISTER: ObjectKind = ObjectKind {
+    calls: &[Call::new("register_txn", "txn", &["txn"], Returns::Accesses).rejectable()],
     read: Action::Transact(Transaction::READ),
     write: |value| Action::Transact(Transaction::write(value)),
     draw: Draw::Transaction,
@@ -27,6 +28,7 @@ pub(super) const RW_REGISTER: ObjectKind = ObjectKind {
 };
 
 pub(super) const LIST: ObjectKind = ObjectKind {
+    calls: &[Call::new("list_txn", "txn", &["txn"], Returns::Accesses).rejectable()],
     functions: &["read", "append"],
     // Nodes return whole lists.
     ops_per_key: Some(100),

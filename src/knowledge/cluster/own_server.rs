@@ -1,8 +1,10 @@
 //! A server of the user, as the table `server` of a workload describes it. `docs/reference/your-store.md` explains the fields.
 
+mod additions;
 mod quorums;
 mod settings;
 
+pub use additions::{Additions, OwnRule, SharedService, command_of};
 pub(crate) use quorums::{QuorumSize, Quorums, Versions};
 pub(crate) use settings::{BySetting, NamedSettings, variable_of};
 pub use settings::{Chosen, in_words};
@@ -50,6 +52,9 @@ pub struct OwnServer {
     pub(crate) moments: Vec<Moment>,
     /// The writes after which a follower needs a snapshot, and a part of the line that it logs when it gets one.
     pub(crate) snapshot_transfer: Option<(u64, String)>,
+    /// The level that a built-in client asks for; `None` if that follows from the promise.
+    pub(crate) isolation: Option<&'static str>,
+    pub additions: Additions,
 }
 
 /// Everything else follows from these two, wherever the file is.
@@ -92,6 +97,8 @@ pub struct HttpApi {
     pub missing: Vec<ResponsePattern>,
     /// The responses to a compare-and-set that found another value.
     pub differs: Vec<ResponsePattern>,
+    /// The responses to another operation that the state of its object does not allow.
+    pub rejected: Vec<ResponsePattern>,
     pub follows_redirects: bool,
 }
 
@@ -130,7 +137,7 @@ impl ErrorRule {
 }
 
 impl OwnServer {
-    pub(crate) fn command(&self, name: &str) -> Option<&str> {
+    pub fn command(&self, name: &str) -> Option<&str> {
         self.commands.get(name).map(String::as_str)
     }
 

@@ -8,7 +8,7 @@ use quorate_harness::client::KnownError;
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 
-use super::own_server::{ErrorRule, OwnServer};
+use super::own_server::{BySetting, ErrorRule, OwnServer};
 use super::site::Site;
 use super::view::{Discovered, View};
 use crate::topology::Node;
@@ -81,6 +81,10 @@ pub struct ClientOptions {
     pub has_deletes: bool,
     /// What the templates or the program of the user operate on.
     pub object: Object,
+    /// The objects that the user offers by name, each with its promise.
+    pub(crate) objects: Vec<(Object, BySetting<Condition>)>,
+    /// Whether those are all, and registers are not among them.
+    pub(crate) lacks_registers: bool,
     /// The operations that these offer besides reads and writes.
     pub(crate) operations: BTreeSet<&'static str>,
     /// The size of a value in bytes; 0 for a bare number.
@@ -151,6 +155,12 @@ impl PartialEq for ClusterSpec {
     }
 }
 
+impl ClientOptions {
+    pub fn offers(&self, operation: &str) -> bool {
+        self.operations.contains(operation)
+    }
+}
+
 impl ClusterSpec {
     /// Whether a read of a register may return several values.
     pub fn keeps_siblings(&self) -> bool {
@@ -171,7 +181,25 @@ impl ClusterSpec {
             .server
             .as_ref()
             .and_then(|server| Some(server.promise.as_ref()?.of(&self.settings)));
-        by_setting.or(self.promised).unwrap_or(Condition::Linearizable)
+        self.stated(Object::Register)
+            .or(by_setting)
+            .or(self.promised)
+            .unwrap_or(Condition::Linearizable)
+    }
+
+    /// The promise that `objects` has for an object with the current settings.
+    pub fn stated(&self, object: Object) -> Option<Condition> {
+        let (_, promise) = self.clients.objects.iter().find(|(own, _)| *own == object)?;
+        Some(promise.of(&self.settings))
+    }
+
+    /// The object of a run that names none.
+    pub(crate) fn usual_object(&self) -> Option<Object> {
+        self.clients
+            .objects
+            .first()
+            .map(|(object, _)| *object)
+            .filter(|_| self.clients.lacks_registers)
     }
 
     /// The settings of a server of the user, as variables.

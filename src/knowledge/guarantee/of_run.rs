@@ -12,7 +12,16 @@ use crate::workloads::{RunSpec, Target, promise_for_objects};
 impl RunSpec {
     /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
     pub fn promise(&self) -> Promise {
-        promise_for_objects(&self.clients, self.promise_of_store())
+        let (store, strongest) =
+            (self.promise_of_store(), self.clients.registers.object.kind().strongest);
+        // An object that a store promises by name relies on nothing else.
+        if self.stated_promise() == Some(strongest)
+            && store.condition == strongest
+            && self.clients.fencing
+        {
+            return store;
+        }
+        promise_for_objects(&self.clients, store)
     }
 
     pub(crate) fn promise_of_store(&self) -> Promise {

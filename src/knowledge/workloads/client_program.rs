@@ -8,15 +8,18 @@ use quorate_harness::support::toml_text::TomlText as _;
 
 use super::RunSpec;
 use super::file::{Field, File, Place};
+use super::own_server::objects;
 use super::program::word;
 use super::resolve::{Resolved, many_of};
-use crate::cluster::own_server::{ErrorRule, ResponsePattern, ServerInterface};
+use crate::cluster::own_server::{
+    ErrorRule, NamedSettings, OwnRule, ResponsePattern, ServerInterface,
+};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::Existing;
 use crate::databases::own::{TCP, functions};
 
 /// Their names in the table `system`.
-pub(super) const FIELDS: [&str; 3] = ["client", "promise", "operations"];
+pub(super) const FIELDS: [&str; 4] = ["client", "promise", "operations", "objects"];
 
 /// The built-in clients have so many of the further operations.
 const OF_PROTOCOLS: usize = 2;
@@ -26,7 +29,12 @@ pub(super) fn promise(text: &str) -> Result<Condition, String> {
 }
 
 /// Adds the fields of a table to a spec. Options are in the table `system`, and take precedence.
-pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved<()> {
+pub(super) fn read(
+    file: &File,
+    table: &str,
+    settings: &NamedSettings,
+    spec: &mut ClusterSpec,
+) -> Resolved<()> {
     let field = |name: &str| -> Resolved<Option<(String, Field<String>)>> {
         let names = ["system", table].map(|table| format!("{table}.{name}"));
         let Some((name, _)) = file.first(names.iter().map(String::as_str)) else { return Ok(None) };
@@ -42,7 +50,10 @@ pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved
         }
         spec.clients.program = Some(value);
     }
-    if let Some(Field { value, .. }) = file.get::<String>("system.promise")? {
+    let is_of_object = objects::read(file, table, settings, spec)?;
+    if let Some(Field { value, .. }) =
+        file.get::<String>("system.promise")?.filter(|_| !is_of_object)
+    {
         spec.promised =
             Some(promise(&value).map_err(|problem| file.error("system.promise", problem))?);
     }
@@ -50,7 +61,7 @@ pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved
     // They were announced for the program in the file.
     let is_replaced = matches!(file.place("system.client"), Some(Place::Option(_)));
     if let Some(field) = file.get(&name)?.filter(|_| !is_replaced) {
-        let all: Vec<&str> = functions::further()
+        let all: Vec<&str> = functions::optional()
             .take(if spec.clients.program.is_some() { usize::MAX } else { OF_PROTOCOLS })
             .collect();
         spec.clients.operations.extend(many_of(&file.source, &field, &name, &all, |name| name)?);
@@ -73,7 +84,7 @@ pub(super) fn read_for_system(
     existing: Option<&Existing>,
     spec: &mut ClusterSpec,
 ) -> Resolved<()> {
-    read(file, "system", spec)?;
+    read(file, "system", &NamedSettings::default(), spec)?;
     let tcp = existing.filter(|it| it.real.system.facts().name == TCP.facts().name);
     let (field, problem) = match tcp {
         Some(_) if spec.clients.program.is_none() => (
@@ -87,6 +98,10 @@ pub(super) fn read_for_system(
             spec.promised.get_or_insert(Interface::Http.guarantees()[0]);
             return Ok(());
         }
+        None if file.has("system.objects") => (
+            "system.objects",
+            "only applies to tcp://; expected --object for one object of a known system",
+        ),
         None if file.has("system.operations") => (
             "system.operations",
             "only applies to tcp://; expected Quorate's own client for the further operations of a known system",
@@ -111,36 +126,36 @@ pub(super) fn patterns(given: Vec<toml::Value>) -> Result<Vec<ResponsePattern>, 
     given.into_iter().map(pattern).collect()
 }
 
-/// Rejects what a client program is not asked to do.
+/// Rejects what the clients of the user do not offer.
 pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
-    let change =
-        functions::change_of(workload.clients.registers.object).filter(|_| workload.is_described());
-    if let Some(change) = change.filter(|change| !workload.offers(change)) {
-        let problem = format!(
-            "these clients cannot {change}; expected a template `{change}`, or operations = [\"{change}\"] beside `client`"
-        );
+    let object = workload.clients.registers.object;
+    if !workload.has_offered_object() {
+        let table = if workload.own_server().is_some() { "server" } else { "system" };
+        let entry = format!("{} in [{table}.objects]", objects::entry_for(object));
+        let problem = match functions::change_of(object) {
+            Some(change) => format!(
+                "these clients cannot {change}; expected a template `{change}`, or operations = [\"{change}\"] beside `client`, or {entry}"
+            ),
+            None => format!("these clients offer no {}; expected {entry}", object.name()),
+        };
         return Err(file.error("clients.object", problem));
     }
-    if workload.client_program().is_none() {
-        return Ok(());
+    if workload.sends_calls() && !workload.clients.fencing {
+        return Err(file.error(
+            "clients.fencing",
+            "only applies to a built-in client; expected no such field",
+        ));
     }
-    let object = (!workload.has_offered_object()).then_some("clients.object");
     let is_foreign = |name: &str| {
-        name.starts_with("sql.")
-            || ["system.value_size", "system.batch_size"].contains(&name)
-            || Some(name) == object
+        name.starts_with("sql.") || ["system.value_size", "system.batch_size"].contains(&name)
     };
-    let of_default = object.and_then(|_| file.first(["system.client"]));
-    file.given().find(|(name, _)| is_foreign(name)).or(of_default).map_or(
-        Ok(()),
-        |(name, place)| {
-            Err(file.source.error(
-                place,
-                name,
-                "a client program only reads, writes and compares registers",
-            ))
-        },
-    )
+    match file.given().find(|(name, _)| is_foreign(name) && workload.client_program().is_some()) {
+        Some((name, _)) => {
+            Err(file
+                .error(name, "only applies to Quorate's own client, and no client program gets it"))
+        }
+        None => Ok(()),
+    }
 }
 
 /// Writes the fields, except for those of errors, which only a server has.
@@ -148,7 +163,11 @@ pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
     out.optional_field("client", spec.clients.program.as_ref());
     let server = spec.server.as_deref();
     let is_fixed = server.is_none_or(|it| it.promise.is_none() && it.quorums.is_none());
-    out.optional_field("promise", spec.promised.filter(|_| is_fixed).map(word));
+    let is_needed = !spec.clients.lacks_registers && spec.stated(Object::Register).is_none();
+    out.optional_field("promise", spec.promised.filter(|_| is_fixed && is_needed).map(word));
+    if let Some(objects) = objects::written(spec) {
+        out.formatted_field("objects", &objects.to_string());
+    }
     if !spec.clients.operations.is_empty()
         && !server.is_some_and(|it| matches!(it.interface, ServerInterface::Http(_)))
     {
@@ -167,10 +186,59 @@ impl RunSpec {
         self.real().is_some_and(|real| real.spec.clients.operations.contains(operation))
     }
 
-    /// Whether they have all that its object needs.
+    /// Whether a client program or templates carry out its operations.
+    pub(super) fn sends_calls(&self) -> bool {
+        self.client_program().is_some()
+            || self
+                .own_server()
+                .is_some_and(|server| matches!(server.interface, ServerInterface::Http(_)))
+    }
+
+    /// The promise that `objects` has for the object of this run.
+    pub fn stated_promise(&self) -> Option<Condition> {
+        self.real()?.spec.stated(self.clients.registers.object)
+    }
+
+    /// Whether clients build their locks from reads and compare-and-sets, since the store has none of its own.
+    pub fn builds_locks(&self) -> bool {
+        self.clients.registers.object == Object::FencedMutex && self.stated_promise().is_none()
+    }
+
+    /// Whether its store has lists, but no transactions.
+    pub fn has_single_accesses(&self) -> bool {
+        self.is_described()
+            && self.clients.registers.object == Object::List
+            && self.stated_promise().is_none()
+    }
+
+    /// The objects that the user has offered, registers first.
+    pub fn offered_objects(&self) -> Vec<Object> {
+        let Some(clients) = self.real().map(|real| &real.spec.clients) else { return Vec::new() };
+        let mut all = Vec::from_iter((!clients.lacks_registers).then_some(Object::Register));
+        let by_operation =
+            functions::OBJECTS.into_iter().filter(|(_, change, _)| self.offers(change));
+        for object in clients
+            .objects
+            .iter()
+            .map(|(object, _)| *object)
+            .chain(by_operation.map(|(object, ..)| object))
+        {
+            if !all.contains(&object) {
+                all.push(object);
+            }
+        }
+        all
+    }
+
+    /// Whether its clients have its object. A built-in client has all of its system, and a program may replace that client.
     pub(super) fn has_offered_object(&self) -> bool {
-        let object = self.clients.registers.object;
-        matches!(object, Object::Register | Object::FencedMutex)
-            || functions::change_of(object).is_some_and(|change| self.offers(change))
+        let object =
+            if self.builds_locks() { Object::Register } else { self.clients.registers.object };
+        !self.is_described() || !self.sends_calls() || self.offered_objects().contains(&object)
+    }
+
+    /// The rule of the user that judges its history, if there is one.
+    pub fn own_rule(&self) -> Option<&OwnRule> {
+        self.own_server()?.additions.rule.as_ref().filter(|_| !self.is_probe())
     }
 }

@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use super::directions;
 use super::file::{Duration, Field, RawFault, Source};
 use super::resolve::{Kind, NodeTraits, Resolved, duration, many_of, one_of, within};
+use crate::databases::live::RealCluster;
 
 /// The field that times faults by messages.
 const AT_MESSAGE: &str = "at_message";
@@ -97,7 +98,8 @@ fn kind(source: &Source, raw: &RawFault, traits: &NodeTraits) -> Resolved<&'stat
             || is_supported(nodes) && traits.lacks(kind).is_none()
             || kind.name == name
     };
-    let offered: Vec<_> = FaultKind::KINDS.iter().copied().filter(is_offered).collect();
+    let own = traits.real.iter().flat_map(RealCluster::own_faults);
+    let offered: Vec<_> = own.chain(FaultKind::KINDS).copied().filter(is_offered).collect();
     // `kill` is an alias for `crash`.
     Ok(match name.as_str() {
         "kill" => &FaultKind::CRASH,

@@ -286,6 +286,12 @@ impl File {
         self.set("clients.mix", Place::Option(option), Some(toml::Table::from_iter(weights)));
     }
 
+    /// Chooses the object from a command line option.
+    #[doc(hidden)]
+    pub fn set_object(&mut self, object: Option<&str>) {
+        self.set("clients.object", Place::Option("--object"), object);
+    }
+
     /// Makes so many of 1000 operations deletes, and `reads` of them reads. Otherwise reads and writes share the rest.
     #[doc(hidden)]
     pub fn set_deletes(&mut self, deletes: u32, reads: Option<u32>) {

@@ -7,14 +7,29 @@ use quorate_harness::protocol::Object;
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
 
-use super::file::{Field, File};
+use super::file::{Field, File, Place};
 use super::resolve::{Kind, NodeTraits, one_of};
 use super::{Clients, WorkloadError};
+
+/// The name of an object, which may have been given as that of a workload of Jepsen.
+pub(super) fn usual_name(name: &str) -> &str {
+    match &*name.to_ascii_lowercase() {
+        "list-append" => Object::List.name(),
+        "unique-ids" => Object::IdGenerator.name(),
+        "lock" => Object::Mutex.name(),
+        _ => name,
+    }
+}
 
 /// The type of object: as the workload specifies, or the default of the nodes. Rejects fields that do not apply to it.
 pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, WorkloadError> {
     let source = &file.source;
-    let Some(field) = file.get::<String>("clients.object")? else { return Ok(traits.objects[0]) };
+    let usual = traits.real.as_ref().and_then(|real| real.spec.usual_object());
+    let field = match (file.get::<String>("clients.object")?, usual) {
+        (Some(field), _) => Field { value: usual_name(&field.value).to_owned(), ..field },
+        (None, Some(usual)) => Field { value: usual.name().to_owned(), place: Place::Default },
+        (None, None) => return Ok(traits.objects[0]),
+    };
     let supported = supported(traits);
     // Errors list the others only where they are supported.
     let common = [Object::Register, Object::Counter, Object::Set, Object::Queue, Object::Log];
@@ -57,7 +72,9 @@ fn supported(traits: &NodeTraits) -> Vec<Object> {
     // In Maelstrom, a compare-and-set does not create its register.
     let has_locks =
         traits.has_cas && !matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
-    traits.objects.iter().copied().chain(has_locks.then_some(Object::FencedMutex)).collect()
+    let built =
+        Some(Object::FencedMutex).filter(|lock| has_locks && !traits.objects.contains(lock));
+    traits.objects.iter().copied().chain(built).collect()
 }
 
 /// Whether the resource of a lease checks tokens.

@@ -1,7 +1,9 @@
 //! The table `server` of a workload, which describes a server of the user.
 
+mod additions;
 mod guarantee;
 mod http;
+pub(super) mod objects;
 mod settings;
 mod unused;
 
@@ -45,7 +47,7 @@ const COMMANDS: [&str; 12] = [
     "backup",
     "restore",
 ];
-const OTHERS: [&str; 26] = [
+const OTHERS: [&str; 32] = [
     "port",
     "peer",
     "http",
@@ -72,6 +74,12 @@ const OTHERS: [&str; 26] = [
     "quorums",
     "leaderless",
     "operations",
+    "objects",
+    "isolation",
+    "services",
+    "faults",
+    "forbidden_logs",
+    "rule",
 ];
 /// The variables that describe one node.
 const OF_NODE: [&str; 5] =
@@ -143,8 +151,8 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     }
     besides_nodes(file, "a server")?;
     let mut spec = ClusterSpec::default();
-    client_program::read(file, "server", &mut spec)?;
-    let mut server = description(file, spec.clients.program.is_some())?;
+    client_program::read(file, "server", &settings::declared(file)?, &mut spec)?;
+    let mut server = description(file, &spec)?;
     read_promise(file, &mut server, &mut spec)?;
     if let ServerInterface::Http(api) = &server.interface {
         if file.has("server.operations") {
@@ -155,7 +163,7 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
             ));
         }
         spec.clients.operations =
-            functions::further().filter(|name| api.templates.contains_key(name)).collect();
+            functions::optional().filter(|name| api.templates.contains_key(name)).collect();
     }
     let system = own::system(&server);
     let [read, write] =
@@ -163,11 +171,11 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     let modes = Modes { read: read?, write: write?, isolation: None };
     // These are written from the spec and the modes, since options may have changed them.
     server.fields.retain(|name, _| {
-        !["client", "operations", "set", "read", "write", "vary"].contains(&name)
+        !["client", "objects", "operations", "set", "read", "write", "vary"].contains(&name)
     });
     if server.interface == ServerInterface::Program {
         server.fields.retain(|name, _| {
-            !["http", "protocol", "user", "password", "database"].contains(&name)
+            !["http", "protocol", "isolation", "user", "password", "database"].contains(&name)
         });
     }
     let upgrades = file.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
@@ -267,6 +275,11 @@ fn check_variables(file: &File, field: &str, template: &str, known: &[&str]) -> 
 
 fn command(file: &File, name: &str, settings: &NamedSettings) -> Resolved<Option<String>> {
     let Some(command) = text(file, name)? else { return Ok(None) };
+    check_command(file, name, &command, settings)?;
+    Ok(Some(command))
+}
+
+fn check_command(file: &File, name: &str, command: &str, settings: &NamedSettings) -> Resolved<()> {
     let mut known = [&OF_NODE[..], &OF_COMMANDS].concat();
     known.extend(
         OF_SOME
@@ -277,15 +290,20 @@ fn command(file: &File, name: &str, settings: &NamedSettings) -> Resolved<Option
     known.extend(settings.0.iter().map(|(setting, _)| variable_of(setting)));
     let of_clients = settings::per_request(file, settings)?;
     known.retain(|variable| !of_clients.contains(variable));
-    check_variables(file, name, &command, &known)?;
-    Ok(Some(command))
+    check_variables(file, name, command, &known)
 }
 
-fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
+fn description(file: &File, spec: &ClusterSpec) -> Resolved<OwnServer> {
     let (mut all, mut table) = (BTreeMap::new(), toml::Table::new());
     let settings = settings::declared(file)?;
     for name in commands() {
         all.extend(command(file, name, &settings)?.map(|command| (name, command)));
+    }
+    let mut further = BTreeMap::new();
+    let additions = additions::read(file, &mut further)?;
+    for (name, command) in further {
+        check_command(file, name.split('.').next().unwrap_or(name), &command, &settings)?;
+        all.insert(name, command);
     }
     for name in fields() {
         table.extend(
@@ -322,13 +340,17 @@ fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
         ));
     }
     let syncs = settings::by_setting(&syncs, &settings, &settings::flag);
+    let own_operations = additions.rule.as_ref().map_or(&[][..], |rule| &rule.operations);
+    let interface = interface(file, spec, &settings, own_operations)?;
     Ok(OwnServer {
         path: file.source.path.display().to_string(),
         fields: table,
         commands: all,
         port: within(&file.source, &place, "server.port", value, 1, 65_535)? as u16,
         peer,
-        interface: interface(file, has_client_program, &settings)?,
+        isolation: isolation(file, &interface)?,
+        interface,
+        additions,
         leader_log: text(file, "leader_log")?,
         syncs: syncs.map_err(|problem| wrong(file, "syncs", problem))?,
         is_in_memory,
@@ -373,9 +395,11 @@ fn is_leaderless(file: &File) -> Resolved<bool> {
 
 fn interface(
     file: &File,
-    has_client_program: bool,
+    spec: &ClusterSpec,
     settings: &NamedSettings,
+    own_operations: &[&'static str],
 ) -> Resolved<ServerInterface> {
+    let has_client_program = spec.clients.program.is_some();
     const WAYS: [&str; 3] = ["server.http", "server.protocol", "server.client"];
     let given: Vec<&str> = WAYS.into_iter().filter(|name| file.place(name).is_some()).collect();
     if given.len() > 1 || given.is_empty() && !has_client_program {
@@ -384,7 +408,8 @@ fn interface(
         return Err(wrong(file, field, problem));
     }
     let protocol = file.get::<String>("server.protocol")?;
-    let of_login = file.first(["server.user", "server.password", "server.database"]);
+    let of_login =
+        file.first(["server.user", "server.password", "server.database", "server.isolation"]);
     if let (None, Some((name, place))) = (&protocol, of_login) {
         return Err(file.source.error(place, name, "has no effect without `protocol`"));
     }
@@ -392,16 +417,68 @@ fn interface(
         return Ok(ServerInterface::Program);
     }
     let Some(field) = protocol else {
-        return Ok(ServerInterface::Http(Arc::new(http::api(file, settings)?)));
+        return Ok(ServerInterface::Http(Arc::new(http::api(
+            file,
+            spec,
+            settings,
+            own_operations,
+        )?)));
     };
     let names = own::protocols().map(|(row, _)| row.facts().name);
     let name = one_of(&file.source, &field, "server.protocol", names, |name| name)?;
+    if !own_operations.is_empty() {
+        return Err(wrong(
+            file,
+            "rule",
+            "a built-in client has no further operations; expected `client` or [server.http] instead of `protocol`",
+        ));
+    }
+    let of_client = own::protocols()
+        .map(|(row, _)| row.facts())
+        .find(|facts| facts.name == name)
+        .map_or(&[][..], |facts| facts.objects);
+    if let Some((object, _)) =
+        spec.clients.objects.iter().find(|(object, _)| !of_client.contains(object))
+    {
+        let names: Vec<&str> = of_client.iter().map(|object| object.name()).collect();
+        let problem = format!(
+            "the built-in client of {name} has no {}; expected {}, or a client program",
+            object.name(),
+            list(&names)
+        );
+        return Err(wrong(file, "objects", problem));
+    }
     Ok(ServerInterface::Protocol {
         name,
         user: text(file, "user")?,
         password: text(file, "password")?,
         database: text(file, "database")?.unwrap_or_default(),
     })
+}
+
+fn isolation(file: &File, interface: &ServerInterface) -> Resolved<Option<&'static str>> {
+    let (Some(field), ServerInterface::Protocol { name, .. }) =
+        (file.get("server.isolation")?, interface)
+    else {
+        return Ok(None);
+    };
+    let row = own::protocols().find(|(row, _)| row.facts().name == *name);
+    let levels = row.map_or(&[][..], |(row, _)| row.db.isolations());
+    if levels.is_empty() {
+        return Err(wrong(
+            file,
+            "isolation",
+            format!("{name} has no transactions; expected the protocol postgresql or mysql"),
+        ));
+    }
+    one_of(
+        &file.source,
+        &field,
+        "server.isolation",
+        levels.iter().map(|level| level.name),
+        |name| name,
+    )
+    .map(Some)
 }
 
 fn moments(file: &File) -> Resolved<Vec<Moment>> {

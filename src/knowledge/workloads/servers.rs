@@ -254,9 +254,12 @@ impl File {
                 Aspect::Values => has(&["clients.mix", "clients.object"]),
                 Aspect::Faults => spec.server.is_some() && !self.nemesis.is_empty(),
                 Aspect::Time => has(&["clients.time_limit"]),
-                Aspect::Object => functions::OBJECTS
-                    .iter()
-                    .all(|(_, change, _)| !spec.clients.operations.contains(change)),
+                Aspect::Object => {
+                    spec.clients.objects.is_empty()
+                        && functions::OBJECTS
+                            .iter()
+                            .all(|(_, change, _)| !spec.clients.operations.contains(change))
+                }
                 Aspect::Settings => {
                     spec.server.as_ref().is_some_and(|server| server.settings.is_empty())
                 }

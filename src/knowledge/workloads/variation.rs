@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 
 use quorate_harness::generator::{RegisterSettings, Values, Writers};
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, Targets};
+use quorate_harness::promise::Condition;
 use quorate_harness::protocol::{Configuration, Object};
 
 use super::{Aspect, RunSpec, cluster_fields, durability, objects, resolve};
-use crate::databases::own::functions;
+use crate::databases::live::IsolationMode;
 use crate::workloads::Target;
 
 /// Why the parts of a run do not fit together.
@@ -58,6 +59,27 @@ impl RunSpec {
             let default = real.system.db.isolations().first();
             real.modes.isolation = if object.has_transactions() { default } else { None };
         }
+        self.choose_isolation();
+    }
+
+    /// The built-in client of a server asks for the level that the file names, or else for the weakest one that keeps the promise.
+    fn choose_isolation(&mut self) {
+        let (object, stated) = (self.clients.registers.object, self.stated_promise());
+        let Some(named) = self.own_server().map(|server| server.isolation) else { return };
+        let Some(real) = self.target.real_mut() else { return };
+        let levels = if object.has_transactions() { real.system.db.isolations() } else { &[] };
+        let needed = stated.and_then(|stated| {
+            if matches!(stated, Condition::Isolated(_)) {
+                Some(stated)
+            } else {
+                object.kind().relies_on
+            }
+        });
+        let suits = |mode: &&IsolationMode| match named {
+            Some(name) => mode.name == name,
+            None => needed.is_none_or(|needed| Condition::Isolated(mode.level).implies(needed)),
+        };
+        real.modes.isolation = levels.iter().find(suits).or(levels.last());
     }
 
     /// Configures the servers and the clients. Call it after a change of the faults or the operations.
@@ -73,8 +95,9 @@ impl RunSpec {
         {
             real.spec_mut().clients.has_deletes = has_deletes;
         }
+        self.choose_isolation();
         let object = Some(self.clients.registers.object)
-            .filter(|it| self.is_described() && functions::change_of(*it).is_some())
+            .filter(|_| self.sends_calls() && !self.builds_locks())
             .unwrap_or_default();
         if let Some(real) = self.target.real_mut().filter(|real| real.spec.clients.object != object)
         {
@@ -90,8 +113,11 @@ impl RunSpec {
         if (clients.value_size > 0 || clients.extra_keys > 0) && !self.has_plain_writes() {
             return Err(Conflict("only plain writes have a size".to_owned()));
         }
-        if clients.program.is_some() && !self.has_offered_object() {
-            return Err(Conflict("a client program only knows registers".to_owned()));
+        if !self.has_offered_object() {
+            return Err(Conflict(format!(
+                "these clients offer no {}",
+                self.clients.registers.object.name()
+            )));
         }
         let of_faults = self.nemesis.iter().find_map(|fault| self.conflict_of(fault));
         of_faults.or_else(|| durability::why_untestable(self).map(Conflict)).map_or(Ok(()), Err)

@@ -14,13 +14,14 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use quorate_harness::client::{Action, Client, KnownError, Operation, Request, Response};
-use quorate_harness::protocol::NodeId;
+use quorate_harness::object::{Returns, register_value};
+use quorate_harness::protocol::{NodeId, Object};
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::Nanos;
 use quorate_knowledge::cluster::own_server::ServerInterface;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::{AnyClient, Cluster, Member, System, TestData};
-use quorate_knowledge::databases::own::functions::{self, register_value};
+use quorate_knowledge::databases::own::functions::{FENCED_WRITE, Message};
 use quorate_knowledge::databases::own::{DIFFERS, Shell, address_variables};
 use quorate_platform::process::last_lines;
 use serde_json::{Value as Json, json};
@@ -28,6 +29,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
+use super::fenced_resource::{FencedResource, Tokens};
 use super::hosts::LOGS;
 use super::siblings::{Seen, SiblingsClient};
 
@@ -54,6 +56,7 @@ pub(super) struct ClientFactory {
     cluster: Arc<Cluster>,
     program: Option<Arc<Program>>,
     pub(super) seen: Arc<Seen>,
+    tokens: Arc<Tokens>,
 }
 
 #[derive(Debug)]
@@ -90,17 +93,22 @@ impl ClientFactory {
                 seen: Arc::clone(&seen),
             })
         });
-        Self { system, cluster: Arc::clone(cluster), program, seen }
+        Self { system, cluster: Arc::clone(cluster), program, seen, tokens: Arc::default() }
     }
 
     pub(super) fn client(&self) -> AnyClient {
-        self.with_siblings(match &self.program {
+        self.wrapped(match &self.program {
             None => self.system.db.client(&self.cluster),
             Some(program) => program.client(None, super::first_requests::ANSWER_MAX),
         })
     }
 
-    fn with_siblings(&self, inner: AnyClient) -> AnyClient {
+    /// Adds what Quorate does in the place of a client: it passes contexts on, or is the resource of a lease.
+    fn wrapped(&self, inner: AnyClient) -> AnyClient {
+        let clients = &self.cluster.spec().clients;
+        if clients.object == Object::Lease && !clients.offers(FENCED_WRITE) {
+            return AnyClient::new(FencedResource { inner, tokens: Arc::clone(&self.tokens) });
+        }
         if !self.cluster.spec().keeps_siblings() {
             return inner;
         }
@@ -109,6 +117,11 @@ impl ClientFactory {
             seen: Arc::clone(&self.seen),
             cluster: Arc::clone(&self.cluster),
         })
+    }
+
+    /// What templates or a program operate on.
+    pub(super) fn object(&self) -> Object {
+        self.cluster.spec().clients.object
     }
 
     /// The CPU time that the programs of timed clients have used for each request. Those that still run do not count.
@@ -163,20 +176,45 @@ impl Program {
     }
 
     /// A request as a line.
-    fn request(&self, id: u64, Operation { key, action }: Operation, context: Json) -> String {
-        let name = functions::name(self.cluster.spec().clients.object, action);
-        let mut request = json!({ "id": id, "op": name, "key": format!("{}{key}", self.prefix) });
-        if let Action::Cas { expected, .. } = action {
-            request["expected"] = expected.into();
+    fn request(&self, id: u64, (process, message): (u32, &Message), context: Json) -> String {
+        let named = |key: &Json| Json::from(format!("{}{key}", self.prefix));
+        let mut request = json!({ "id": id, "op": message.name });
+        for (name, value) in &message.arguments {
+            request[*name] = if *name == "key" { named(value) } else { value.clone() };
         }
-        if let Some(value) = functions::argument(action) {
-            request["value"] = value.into();
+        for key in keys_in(request.get_mut("txn")) {
+            *key = named(key);
         }
-        if !context.is_null() && action != Action::Read {
+        if message.call.is_none() || self.cluster.spec().clients.object.is_lock() {
+            request["process"] = process.into();
+        }
+        if !context.is_null() && message.returns() == Returns::Nothing {
             request["context"] = context;
         }
-        format!("{request}\n")
+        format!(
+            "{request}
+"
+        )
     }
+
+    /// The result of a transaction, with the numbers of its keys.
+    fn with_numbers(&self, mut accesses: Json) -> Json {
+        for key in keys_in(Some(&mut accesses)) {
+            let number =
+                key.as_str().and_then(|name| name.strip_prefix(&self.prefix)?.parse::<u32>().ok());
+            *key = number.into();
+        }
+        accesses
+    }
+}
+
+/// The key of each access of a transaction.
+fn keys_in(accesses: Option<&mut Json>) -> impl Iterator<Item = &mut Json> {
+    accesses
+        .and_then(Json::as_array_mut)
+        .into_iter()
+        .flatten()
+        .filter_map(|access| access.get_mut(1))
 }
 
 impl Process {
@@ -221,8 +259,14 @@ impl Process {
 }
 
 impl ProgramClient {
-    async fn ask(&mut self, Request { node, operation, .. }: Request) -> Result<Response, String> {
+    async fn ask(
+        &mut self,
+        Request { node, operation, process: client }: Request,
+    ) -> Result<Response, String> {
         let (program, context) = (&self.program, self.context.take());
+        let Some(message) = Message::of(program.cluster.spec(), operation) else {
+            return Ok(Response::Unavailable);
+        };
         let cannot_start = |error: io::Error| format!("cannot start: {error}");
         if let Some((node, shell)) = self.started.take() {
             let meter = program
@@ -257,7 +301,7 @@ impl ProgramClient {
                 program.spawn(node, self.timeout).and_then(Process::of).map_err(cannot_start)?,
             ),
         };
-        let request = program.request(process.id + 1, operation, context);
+        let request = program.request(process.id + 1, (client, &message), context);
         process.meter.iter_mut().for_each(usage::Meter::count_request);
         (process.id, process.pending_since) = (process.id + 1, Some(Instant::now()));
         // If the process has exited, the end of its output says so.
@@ -273,7 +317,11 @@ impl ProgramClient {
                 );
             }
         }
-        meaning(program.cluster.spec(), operation, &response)
+        let result = response.get("value").cloned();
+        let result = result.map(|value| {
+            if message.returns() == Returns::Accesses { program.with_numbers(value) } else { value }
+        });
+        meaning(program.cluster.spec(), (operation, &message), &response, result.as_ref())
     }
 }
 
@@ -286,21 +334,31 @@ impl Client for ProgramClient {
     }
 }
 
-/// Interprets a response. The error is a clause about the program.
+/// Interprets a response, whose field `value` has this result. The error is a clause about the program.
 fn meaning(
     spec: &ClusterSpec,
-    Operation { key, action }: Operation,
+    (operation, message): (Operation, &Message),
     response: &Json,
+    result: Option<&Json>,
 ) -> Result<Response, String> {
     let error = response["error"].as_str().unwrap_or("no field `error`");
-    Ok(match (response["type"].as_str(), action) {
-        (Some("ok"), _) if functions::is_read(action) => {
-            let found = response.get("value").ok_or_else(|| {
-                format!("answered a read with {response}; expected a field `value`, with null for a missing key")
-            })?;
-            functions::found_in(spec, key, found)
+    Ok(match (response["type"].as_str(), operation.action) {
+        (Some("ok"), _) if message.call.is_none() && result.is_none() => Response::Written,
+        (Some("ok"), _) => {
+            let result = result.or((message.returns() == Returns::Nothing).then_some(&Json::Null));
+            result.and_then(|result| message.response(spec, operation, result)).ok_or_else(
+                || {
+                    format!(
+                        "answered `{}` with {response}; expected a field `value` with {}",
+                        message.name,
+                        message.returns().form()
+                    )
+                },
+            )?
         }
-        (Some("ok"), _) => Response::Written,
+        (Some("fail"), _) if message.may_be_rejected() && response.get("error").is_none() => {
+            Response::REJECTED
+        }
         (Some("fail"), Action::Cas { .. }) if response.get("found").is_some() => {
             Response::Differs(register_value(&response["found"]))
         }
@@ -345,9 +403,10 @@ mod tests {
                 if let Some(value) = value {
                     response["value"] = value.clone();
                 }
-                let response =
-                    meaning(&ClusterSpec::default(), Operation { key: 0, action }, &response)
-                        .unwrap_or(Response::Error(&KnownError::UNKNOWN));
+                let (spec, operation) = (ClusterSpec::default(), Operation { key: 0, action });
+                let message = Message::of(&spec, operation).unwrap();
+                let response = meaning(&spec, (operation, &message), &response, value.as_ref())
+                    .unwrap_or(Response::Error(&KnownError::UNKNOWN));
                 let outcome = classify(&Operation { key: 0, action }, &response);
                 let is_value = value.is_some();
                 let expected = match (kind, action) {

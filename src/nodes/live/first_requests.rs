@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
 use quorate_harness::client::{
-    Action, Client as _, KnownError, Operation, Request, Response, corrupt_text,
+    Action, Client as _, KnownError, LockAction, Operation, Request, Response, corrupt_text,
 };
-use quorate_harness::protocol::{Key, Object, Value};
+use quorate_harness::protocol::{Key, NodeId, Object, Value};
 use quorate_harness::support::text::{NOTICE, warn_once};
 use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::{AnyClient, Cluster};
-use quorate_knowledge::databases::own::functions;
-use serde_json::json;
+use quorate_knowledge::databases::own::functions::{self, Message};
 use tokio::time::{sleep, timeout};
 
 use super::background::Background;
@@ -23,9 +22,8 @@ use super::client_program::{BUSY, MISTAKE};
 /// No run uses this key, and it fits a column of type `int`.
 pub(super) const KEY: Key = 2_000_000_000;
 const VALUE: Value = 1_234_567;
-/// It fits into a set.
-const ELEMENT: Value = 7;
-const ATTEMPTS_MAX: usize = 100;
+/// It fits into a set, and into a group of rows.
+const ELEMENT: Value = 3;
 pub(super) const ANSWER_MAX: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(50);
 /// A wait that is longer says what it is for. An election rarely takes this long.
@@ -108,6 +106,9 @@ struct Requests {
 
 impl Requests {
     async fn all(mut self, object: Object, has_deletes: bool) -> Result<(), String> {
+        if object.is_lock() {
+            return self.of_lock().await;
+        }
         if object != Object::Register {
             return self.of_further(object).await;
         }
@@ -168,28 +169,73 @@ impl Requests {
         }
     }
 
-    /// Like [`Self::all`], for a set, a counter or a list.
+    /// Like [`Self::all`], for any object but a register or a lock: a read must show a change.
     async fn of_further(mut self, object: Object) -> Result<(), String> {
         let (read, change) = (Action::read_of(object), Action::write_of(object, ELEMENT));
-        let [of_read, of_change] = [read, change].map(|action| functions::name(object, action));
-        let holding = |times: usize| {
-            let json = if object == Object::Counter {
-                json!(ELEMENT * times as Value)
-            } else {
-                json!(vec![ELEMENT; times])
-            };
-            functions::found(object, KEY, &json)
+        let [of_read, of_change] = [read, change].map(|action| self.name_of(action));
+        if object.kind().functions.len() == 1 {
+            let is_answered =
+                |response: &Response| is_ok(response) || *response == Response::REJECTED;
+            return self.repeat(&of_change, change, is_answered).await.map(drop);
+        }
+        let is_empty = |response: &Response| is_ok(response) && response.found().unwrap_or(0) == 0;
+        let empty = self.repeat(&format!("{of_read} of a missing key"), read, is_empty).await?;
+        self.repeat(&of_change, change, is_ok).await?;
+        // Attempts that seemed to fail may have taken effect, so more may have changed.
+        let has_changed = |response: &Response| match object {
+            Object::Set => response.found() == Some(1 << ELEMENT),
+            Object::Counter => response.found().is_some_and(|sum| sum > 0 && sum % ELEMENT == 0),
+            Object::Queue | Object::Log => response.found() == Some(ELEMENT),
+            _ => is_ok(response) && *response != empty,
         };
-        self.repeat(&format!("`{of_read}` of a missing key"), read, |it| {
-            *it == holding(0) || *it == Response::Value(None)
-        })
-        .await?;
-        self.repeat(&format!("`{of_change}`"), change, |it| *it == Response::Written).await?;
-        // Attempts that seemed to fail may have taken effect.
-        let has_it = |it: &Response| (1..=ATTEMPTS_MAX).any(|times| *it == holding(times));
-        self.repeat(&format!("`{of_read}` after `{of_change}` of {ELEMENT}"), read, has_it)
-            .await
-            .map(drop)
+        self.repeat(&format!("{of_read} after {of_change}"), read, has_changed).await.map(drop)
+    }
+
+    /// A free lock must be granted and released. An attempt that seemed to fail may hold its lock, so each has a new one.
+    async fn of_lock(mut self) -> Result<(), String> {
+        let [acquire, release] = [LockAction::Acquire, LockAction::Release(0)]
+            .map(|action| self.name_of(Action::Lock(action)));
+        let mut keys = KEY + 1..;
+        loop {
+            let (mut what, mut failures) = (format!("{acquire} of a free lock"), Vec::new());
+            for (node, key) in self.cluster.ids().zip(&mut keys) {
+                let mut response = self
+                    .ask(node, Operation { key, action: Action::Lock(LockAction::Acquire) })
+                    .await?;
+                if let Response::Value(token) = response {
+                    what = format!("{acquire}, or {release} by the holder,");
+                    let action = Action::Lock(LockAction::Release(token.unwrap_or(0)));
+                    response = self.ask(node, Operation { key, action }).await?;
+                }
+                if is_written(&response) {
+                    return Ok(());
+                }
+                failures.push(response);
+            }
+            self.note_failures(&what, &failures);
+            sleep(POLL).await;
+        }
+    }
+
+    fn name_of(&self, action: Action) -> String {
+        let message = Message::of(self.cluster.spec(), Operation { key: KEY, action });
+        format!("`{}`", message.map_or(action.name(), |message| message.name))
+    }
+
+    /// Fails if the client program has broken the protocol.
+    async fn ask(&mut self, node: NodeId, operation: Operation) -> Result<Response, String> {
+        let response =
+            timeout(ANSWER_MAX, self.client.invoke(Request { process: 0, node, operation })).await;
+        let response = response.unwrap_or_else(|_| {
+            self.client.disconnect();
+            Response::TimedOut
+        });
+        if response == Response::Error(&MISTAKE) {
+            return Err(described(&response));
+        }
+        // So early, a value that is no integer points to a wrong template or program.
+        let corrupt = response.found().and_then(corrupt_text);
+        Ok(corrupt.map_or(response, |text| Response::malformed(&text)))
     }
 
     /// Sends a request to each node in turn, until a response is right.
@@ -216,21 +262,9 @@ impl Requests {
     ) -> Result<Result<Response, Vec<Response>>, String> {
         let mut failures = Vec::new();
         for node in self.cluster.ids() {
-            let response =
-                timeout(ANSWER_MAX, self.client.invoke(Request { process: 0, node, operation }))
-                    .await;
-            let response = response.unwrap_or_else(|_| {
-                self.client.disconnect();
-                Response::TimedOut
-            });
-            // So early, a value that is no integer points to a wrong template or program.
-            let corrupt = response.found().and_then(corrupt_text);
-            let response = corrupt.map_or(response, |text| Response::malformed(&text));
+            let response = self.ask(node, operation).await?;
             if is_right(&response) {
                 return Ok(Ok(response));
-            }
-            if response == Response::Error(&MISTAKE) {
-                return Err(described(&response));
             }
             failures.push(response);
         }
@@ -259,6 +293,10 @@ impl Requests {
 
 fn is_read(response: &Response) -> bool {
     matches!(response, Response::Value(_) | Response::ValueAt(..))
+}
+
+fn is_ok(response: &Response) -> bool {
+    is_read(response) || is_written(response) || matches!(response, Response::Answer(_))
 }
 
 fn is_written(response: &Response) -> bool {

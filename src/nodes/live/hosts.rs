@@ -194,7 +194,7 @@ pub(super) fn try_each(
 }
 
 /// The name of a node, if it is valid as a file and host name; otherwise one that no other node has.
-pub(super) fn file_name(names: &[String], id: NodeId) -> String {
+pub fn file_name(names: &[String], id: NodeId) -> String {
     let name = &names[usize::from(id)];
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     // A label of DNS has at most 63 bytes.

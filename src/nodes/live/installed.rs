@@ -8,8 +8,10 @@ mod lifecycle;
 mod logs;
 mod maintenance;
 mod members;
+mod own_faults;
 mod own_server;
 mod reconfiguration;
+mod services;
 mod setup;
 mod slow_disks;
 mod trigger;
@@ -110,6 +112,9 @@ pub(super) struct Installed {
     /// The other faults that are only seen later to take effect.
     confirmations: Confirmations,
     tasks: upkeep::Tasks,
+    /// What the nodes share. In the network, they follow the nodes.
+    services: Vec<services::Shared>,
+    own_faults: Vec<own_faults::InForce>,
 }
 
 /// One node; down if it has no running programs.
@@ -182,11 +187,17 @@ impl Installed {
         let no_dir = |error| LiveError::Dir { dir: place.dir.clone(), error };
         let dir = place.dir.canonicalize().map_err(no_dir)?;
         let set_up = |what| move |error| LiveError::SetUp { what, error };
-        let netns = Netns::start(names.len() as u16, network.loss);
+        let shared = real.spec.server.as_ref().map_or(&[][..], |server| &server.additions.services);
+        let netns = Netns::start((names.len() + shared.len()) as u16, network.loss);
         let netns = netns.map_err(set_up(super::NAMESPACES))?;
         let delays = Delays::new(names.len() as u16, network, real.spec.delays_links);
         let cluster = Arc::new(cluster_of(real, names, &netns, &dir));
-        write_hosts(&cluster, &dir).map_err(set_up("the hosts file"))?;
+        let services = services::Shared::all(shared, &cluster, &netns);
+        write_hosts(
+            cluster.nodes.iter().chain(services.iter().map(|service| &service.member)),
+            &dir,
+        )
+        .map_err(set_up("the hosts file"))?;
         let health_checks = Background::start("health checks", Some(&netns.clients()));
         let health_checks = Arc::new(health_checks.map_err(set_up("the health checks"))?);
         let nodes = names.iter().map(|_| Node::default()).collect();
@@ -218,6 +229,8 @@ impl Installed {
             unconfirmed: Vec::new(),
             confirmations: Confirmations::default(),
             tasks: upkeep::Tasks::default(),
+            services,
+            own_faults: Vec::new(),
         };
         installed.delays.apply(&installed.netns).map_err(set_up("the delays of links"))?;
         installed.start_all()?;
@@ -332,6 +345,7 @@ impl Installed {
 
     /// Adds all nodes to the cluster, waits until they are ready, and sets up the cluster.
     fn start_all(&mut self) -> Result<(), LiveError> {
+        self.start_services()?;
         // The first members are configured to know each other before any of them runs.
         self.cluster.ids().for_each(|id| self.members.insert(id));
         for id in self.cluster.ids() {
@@ -463,6 +477,7 @@ impl Hosts for Installed {
                 each(nodes, |id| self.plan_damage(*id, damage.clone()))
             }
             Change::Event(event) => self.undergo(*event)?,
+            Change::Own { kind, nodes, is_on } => self.apply_own(kind, nodes, *is_on)?,
             Change::Maintain(nodes, Maintenance::Compact) if self.real.system.upkeep.is_some() => {
                 self.assign(upkeep::Task::Compact(nodes.clone()));
                 true
@@ -496,7 +511,9 @@ impl Hosts for Installed {
     }
 
     fn is_applying(&self) -> bool {
-        self.tasks.is_busy() || self.nodes.iter().any(|node| node.lifecycle.is_awaited())
+        self.tasks.is_busy()
+            || self.own_faults.iter().any(own_faults::InForce::is_ending)
+            || self.nodes.iter().any(|node| node.lifecycle.is_awaited())
     }
 
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
@@ -646,6 +663,9 @@ impl Hosts for Installed {
             }
         }
         self.look_after_tasks();
+        if let Err(error) = self.look_after_services().and_then(|()| self.look_after_own_faults()) {
+            return Some(error);
+        }
         let nodes = self.cluster.nodes.iter().zip(&mut self.nodes);
         // A member that learns of its removal may exit by itself.
         nodes.filter(|(_, node)| !node.reconfiguration.is_leaving()).find_map(|(member, node)| {
@@ -694,6 +714,7 @@ impl Drop for Installed {
         for id in self.cluster.ids() {
             self.kill(id, false);
         }
+        self.services.iter_mut().for_each(|service| _ = service.kill());
     }
 }
 
@@ -748,9 +769,9 @@ fn hosts(dir: &Path) -> PathBuf {
     dir.join(DISKS).join(Member::HOSTS)
 }
 
-fn write_hosts(cluster: &Cluster, dir: &Path) -> io::Result<()> {
+fn write_hosts<'m>(members: impl Iterator<Item = &'m Member>, dir: &Path) -> io::Result<()> {
     let mut text = "127.0.0.1 localhost\n".to_owned();
-    for node in &cluster.nodes {
+    for node in members {
         text += &format!("{} {}\n", node.ip, node.name);
     }
     std::fs::create_dir_all(dir.join(DISKS))?;

@@ -15,6 +15,7 @@ mod direct;
 mod existing;
 mod external_store;
 mod faketime;
+mod fenced_resource;
 mod filter;
 mod first_requests;
 mod hosts;
@@ -74,7 +75,7 @@ pub use existing::{
     current_context, discover, measure, remove_registers,
 };
 pub use external_store::ExternalStore;
-pub use hosts::LOGS;
+pub use hosts::{LOGS, file_name};
 pub use installed::can_slow_disks;
 pub use kept::ClusterSlot;
 pub use links::Links;

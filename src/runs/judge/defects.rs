@@ -2,17 +2,18 @@
 
 use quorate_checker::{Explanation, Gap};
 use quorate_harness::support::escape;
+use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::show_duration;
-use quorate_harness::support::wording::{list, sentence};
+use quorate_harness::support::wording::{counted, list, sentence};
 use quorate_knowledge::workloads::RunSpec;
 
 use super::{corruption, quorums};
 use crate::run::Run;
 use crate::siblings::{Mistake, Verdict};
-use crate::timing::{Hang, LastingOutage};
+use crate::timing::{ForbiddenLine, Hang, LastingOutage, RuleAnswer};
 
 /// The names of the findings.
-pub(crate) const DEFECTS: [&str; 9] = [
+pub(crate) const DEFECTS: [&str; 11] = [
     corruption::DIVERGED,
     corruption::STUCK,
     corruption::REPORTED,
@@ -22,13 +23,20 @@ pub(crate) const DEFECTS: [&str; 9] = [
     REPLACED_SIBLING,
     UNWRITTEN_SIBLING,
     HANG,
+    OWN_RULE,
+    FORBIDDEN_LOG,
 ];
+const OWN_RULE: &str = "own-rule";
+pub(crate) const FORBIDDEN_LOG: &str = "forbidden-log";
 const MISSING_SIBLING: &str = "missing-sibling";
 const REPLACED_SIBLING: &str = "replaced-sibling";
 const UNWRITTEN_SIBLING: &str = "unwritten-sibling";
 const HANG: &str = "hang";
 /// Finding: after the last fault some client could not complete any operation.
 pub const UNAVAILABLE: &str = "unavailable";
+
+/// The most letters of a line that a headline quotes. The context has all of them.
+const QUOTE_MAX: usize = 120;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Defect {
@@ -55,6 +63,8 @@ pub(super) fn found(workload: &RunSpec, run: &Run) -> Vec<Defect> {
     all.extend(quorums::too_few_replicas(workload, run));
     all.extend(of_siblings(workload, run).or_else(|| quorums::disagreeing_reads(workload, run)));
     all.extend(run.timing.service.store.hang.map(|hang| of_hang(workload, hang)));
+    all.extend(of_rule(run));
+    all.extend(of_forbidden_lines(&run.timing.service.store.forbidden_lines));
     all.extend(of_outage(workload, run));
     all
 }
@@ -71,8 +81,65 @@ pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
         (None, Some(Verdict::Ambiguous)) => {
             "siblings can only be checked if no value is written to a key twice".to_owned()
         }
-        (None, _) => corruption::uncompared(workload, run)?,
+        (None, _) => unjudged(workload, run).or_else(|| corruption::uncompared(workload, run))?,
     }))
+}
+
+/// Why the rule of the user has not vouched for the run.
+fn unjudged(workload: &RunSpec, run: &Run) -> Option<String> {
+    let (rule, store) = (workload.own_rule()?, &run.timing.service.store);
+    match &store.rule {
+        Some(RuleAnswer::Unknown(why)) => Some(why.clone()),
+        None => Some("the rule was not asked".to_owned()),
+        Some(_) => rule.operations.iter().find_map(|name| match store.own_operations.get(name) {
+            None => Some(format!("no `{name}` was sent, so the rule had none to judge")),
+            Some(error) => Some(format!(
+                "no `{name}` succeeded, so the rule had none to judge; the last one got `{}`",
+                escape::line((*error)?)
+            )),
+        }),
+    }
+}
+
+fn of_rule(run: &Run) -> Option<Defect> {
+    let Some(RuleAnswer::Invalid(reason, cited)) = &run.timing.service.store.rule else {
+        return None;
+    };
+    let clause = if reason.is_empty() {
+        "the rule of the workload is violated".to_owned()
+    } else {
+        reason.clone()
+    };
+    let story = if cited.is_empty() {
+        "The rule in [server.rule] says so, and cites no operation."
+    } else {
+        "The rule in [server.rule] says so, and cites these operations."
+    };
+    let mut defect = Defect::new(OWN_RULE, clause, vec![story.to_owned()]);
+    defect.explanation.timeline.clone_from(cited);
+    Some(defect)
+}
+
+fn of_forbidden_lines(all: &[ForbiddenLine]) -> Option<Defect> {
+    let first = all.first()?;
+    let story = all.iter().map(|ForbiddenLine { pattern, node, number, count, .. }| {
+        format!("The logs have {} with `{}`, which `forbidden_logs` lists, such as line {number} of log/{node}.log.", counted(*count, "line"), escape::line(pattern))
+    });
+    let clause = format!(
+        "{} logged `{}`",
+        first.node,
+        without_middle(&first.text, QUOTE_MAX).replace('`', "'")
+    );
+    let mut defect = Defect::new(FORBIDDEN_LOG, clause, story.collect());
+    let context = |line: &ForbiddenLine| {
+        line.context
+            .iter()
+            .map(|text| format!("  {} {text}\n", line.node))
+            .collect::<Vec<_>>()
+            .concat()
+    };
+    defect.explanation.timeline = all.iter().map(context).collect::<Vec<_>>().join("\n");
+    Some(defect)
 }
 
 fn of_siblings(workload: &RunSpec, run: &Run) -> Option<Defect> {

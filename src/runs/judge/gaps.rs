@@ -257,7 +257,7 @@ impl Witnesses<'_> {
         let is_of_links = |kind: &FaultKind| matches!(kind.part, Part::Links | Part::LinkSpeed);
         let is_planned =
             |kind: &&FaultKind| workload.nemesis.iter().any(|fault| fault.kind == *kind);
-        let planned = || FaultKind::KINDS.iter().copied().filter(is_planned);
+        let planned = || FaultKind::recorded().filter(is_planned);
         let has_no_links = workload.config.n == 1 && !planned().all(is_of_links);
         // Nodes that are down refuse all operations. What they kept shows afterwards.
         // The second fault of a turn is aimed at a recovery, during which nodes may refuse them as well.

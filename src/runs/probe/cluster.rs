@@ -54,6 +54,7 @@ impl Plan {
         }
         if let Some(experiment) = alone {
             run.read_repeated_errors(workload, dir.path());
+            run.search_logs(workload, dir.path());
             add_findings(&mut probed, experiment, workload, run);
         }
         Ok(probed)

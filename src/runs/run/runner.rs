@@ -22,6 +22,7 @@ mod load;
 mod locks;
 mod notices;
 mod operator;
+mod own_operations;
 mod phase;
 mod real;
 mod runbook;
@@ -101,7 +102,7 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         let mut generator = Generator::Registers(
             Registers::new(clients.registers)
                 .with_deletes(workload.delete_weight())
-                .with_single_accesses(workload.is_described()),
+                .with_single_accesses(workload.has_single_accesses()),
         );
         if let Some(pace) = clients.pace {
             generator = generator.stagger(pace);
@@ -186,8 +187,10 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         drawn: Operation,
         now: Nanos,
     ) -> Result<(), RecordError> {
+        let drawn = self.own_instead_of(drawn);
         let mut operation = self.clients.adapt(worker, drawn);
         if let Some(once) = &mut self.evidence.written_once
+            && operation.action.as_own().is_none()
             && once.takes(worker, operation.action, now, self.clients.ops)
         {
             operation.key = self.generator.take_key();
@@ -210,9 +213,13 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         let call = self.recorder.position() + 1;
         self.clients.workers[worker as usize] =
             Worker { process, node, operation, due, begun, call };
-        self.evidence.note_invocation(worker, operation);
         real::name_node(self, node);
-        self.recorder.invoke(begun, process, &operation)?;
+        if operation.action.as_own().is_some() {
+            self.record_own(begun, process, operation, None)?;
+        } else {
+            self.evidence.note_invocation(worker, operation);
+            self.recorder.invoke(begun, process, &operation)?;
+        }
         if let Some(group) = group {
             self.world.set_group(process, group);
         }
@@ -228,6 +235,9 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
             Some(poll_interval) => until.min(self.world.now() + poll_interval),
         };
         while let Some((at, mut completion)) = self.world.next(until) {
+            if let Some(kind) = self.complete_own(at, &completion)? {
+                return Ok(Some((completion, kind)));
+            }
             self.real.screen(&mut completion.response);
             let Some(mut completion) = self.continue_operation(completion) else { continue };
             real::note_siblings(self, &mut completion);

@@ -65,6 +65,14 @@ pub struct StoreEvidence {
     /// `None` unless the store keeps siblings.
     pub(crate) siblings: Option<siblings::Verdict>,
     pub(crate) hang: Option<Hang>,
+    /// By operation of a rule of the user, its last error; `None` once it has succeeded.
+    pub(crate) own_operations: BTreeMap<&'static str, Option<&'static str>>,
+    /// Whether the time was up before all its final operations had been tried.
+    pub(crate) lacks_final_own: bool,
+    /// What that rule has answered; `None` if it was not asked.
+    pub rule: Option<RuleAnswer>,
+    /// The first match of each pattern that must never be logged.
+    pub(crate) forbidden_lines: Vec<ForbiddenLine>,
     /// The failure of a node that has stopped the run.
     pub(crate) node_failure: Option<NodeFailure>,
     /// The crashes of nodes that a fault had given a reason to exit, as clauses.
@@ -106,6 +114,30 @@ pub(crate) struct Shortfall {
     pub(crate) declared: usize,
     /// Whether enough nodes ran, but were cut off.
     pub(crate) needs_partition: bool,
+    pub(crate) count: u64,
+}
+
+/// The verdict of a rule of the user. Each has its reason as a clause.
+#[derive(Debug, Clone)]
+pub enum RuleAnswer {
+    Valid(String),
+    /// With the operations that the rule cites, one in each line.
+    Invalid(String, String),
+    /// Also if its command has crashed, has hung, or has answered in another form.
+    Unknown(String),
+}
+
+/// A line that a node must never log.
+#[derive(Debug, Clone)]
+pub(crate) struct ForbiddenLine {
+    pub(crate) pattern: String,
+    pub(crate) node: String,
+    /// Its number in the log of that node, from 1.
+    pub(crate) number: usize,
+    pub(crate) text: String,
+    /// It and the lines around it.
+    pub(crate) context: Vec<String>,
+    /// The lines of all nodes that match the pattern.
     pub(crate) count: u64,
 }
 

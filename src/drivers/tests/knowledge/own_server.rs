@@ -121,3 +121,92 @@ proptest! {
         prop_assert_eq!(resolved(&workload.to_toml()).unwrap(), workload);
     }
 }
+
+#[test]
+fn each_wrong_field_of_a_suite_shows_the_expected_form() {
+    for (text, expected) in [
+        ("client = 'c'\nobjects = ['bank']", "as in { list = \"serializable\""),
+        ("client = 'c'\nobjects.bnak = 'correct'", "bank"),
+        ("client = 'c'\nobjects.list = true", "strict-serializable"),
+        ("client = 'c'\nobjects.queue = 'linearizable'", "at-least-once or nothing"),
+        ("client = 'c'\nobjects.register = 'regular'\npromise = 'eventual'", "one of the two"),
+        (
+            "client = 'c'\n[clients]\nobject = 'queue'",
+            "queue = \"at-least-once\" in [server.objects]",
+        ),
+        ("protocol = 'redis'\nobjects.bank = 'correct'", "redis has no bank"),
+        ("protocol = 'redis'\nisolation = 'serializable'", "redis has no transactions"),
+        (
+            "objects.mutex = 'linearizable'\nhttp.lock = 'PUT /$KEY'",
+            "unlock = \"POST /unlock/$KEY\"",
+        ),
+        (
+            "objects.mutex = 'linearizable'\nhttp = { lock = 'PUT /a', unlock = 'PUT /$KEY' }",
+            "expected $KEY",
+        ),
+        (
+            "http = { read = 'GET /$KEY', write = 'PUT /$KEY $VALUE', generate = 'GET /' }",
+            "id-generator = \"correct\"",
+        ),
+        ("client = 'c'\nservices.s3.start = 'x'", "port = 9000"),
+        ("client = 'c'\nservices.n1 = { start = 'x', port = 1 }", "is taken"),
+        ("client = 'c'\nfaults.split = 'x'", "[server.faults.NAME] with start"),
+        ("client = 'c'\nfaults.pause.start = 'x'", "already has a meaning"),
+        ("client = 'c'\nfaults.split.start = 'x $QUORATE_HOST'", "QUORATE_IP"),
+        ("client = 'c'\nfaults.split.start = 'x'\n[[nemesis]]\nfault = 'splat'", "split"),
+        ("client = 'c'\nforbidden_logs = 'panic'", "such as [\"panicked\""),
+        ("client = 'c'\nforbidden_logs = ['panic(']", r"write 'panic\('"),
+        ("client = 'c'\nforbidden_logs = ['panic|']", "matches an empty line"),
+        ("client = 'c'\nrule = 'x'", "[server.rule] with command"),
+        ("client = 'c'\nrule = { command = 'x', operations = ['read'] }", "another name"),
+        (
+            "protocol = 'redis'\nrule = { command = 'x', operations = ['watch'] }",
+            "instead of `protocol`",
+        ),
+    ] {
+        let error = server(text).expect_err(text);
+        assert!(error.contains(expected), "{text}: {error}");
+    }
+}
+
+#[test]
+fn a_suite_is_written_as_it_was_read_and_each_object_keeps_its_promise() {
+    use quorate_harness::promise::Condition;
+    use quorate_harness::protocol::Object;
+
+    let promises = [
+        "linearizable",
+        "eventual",
+        "serializable",
+        "read-committed",
+        "correct",
+        "durable",
+        "at-least-once",
+    ];
+    let more = "client = 'c'\nforbidden_logs = ['a.*b']\nservices.s3 = { start = 'x', port = 2 }\nfaults.split.start = 'x'\n\
+                rule = { command = 'x', operations = ['watch'] }\n[[nemesis]]\nfault = 'split'\n[[nemesis]]\nfault = 'kill-s3'";
+    for object in Object::ALL {
+        let accepted = promises
+            .map(|promise| server(&format!("objects.{} = '{promise}'\n{more}", object.name())));
+        let accepted: Vec<_> = accepted.into_iter().flatten().collect();
+        assert!(
+            accepted.iter().any(|workload| workload.promise().condition > Condition::WrittenValues),
+            "{object:?}"
+        );
+        for workload in accepted {
+            assert_eq!(workload.offered_objects(), [workload.clients.registers.object]);
+            let again =
+                File::parse("w.toml".as_ref(), &workload.to_toml()).unwrap().to_spec().unwrap();
+            assert_eq!(
+                (again.real(), again.promise(), &again.nemesis),
+                (workload.real(), workload.promise(), &workload.nemesis)
+            );
+            let (stated, promised) =
+                (workload.stated_promise().unwrap(), workload.promise().condition);
+            assert!(
+                stated == promised
+                    || object.kind().relies_on.is_some() && stated != object.kind().strongest
+            );
+        }
+    }
+}

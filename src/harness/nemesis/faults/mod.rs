@@ -33,6 +33,7 @@ use std::fmt;
 use super::change::{Change, Maintenance, Staleness};
 use super::directions::Directions;
 use super::draw::{Draw, Targets};
+use super::own::OwnEffect;
 use crate::promise::Hazards;
 use crate::support::time::{Nanos, SECOND};
 
@@ -79,6 +80,9 @@ pub struct FaultKind {
     /// What it asks of a node, if it is maintenance.
     #[doc(hidden)]
     pub maintenance: Option<Maintenance>,
+    /// What it does, if a workload file defines it.
+    #[doc(hidden)]
+    pub own: Option<OwnEffect>,
     /// Draws an occurrence.
     pub(crate) draw: fn(&mut Draw<'_>) -> Change,
 }
@@ -153,6 +157,7 @@ impl FaultKind {
         rolling: None,
         damages_files: false,
         maintenance: None,
+        own: None,
         draw: |draw| Change::Pause(draw.nodes()),
     };
 
@@ -169,7 +174,7 @@ impl FaultKind {
     };
 
     /// The properties that the faults of real servers share.
-    const BASE_OF_SERVERS: Self = Self {
+    pub(super) const BASE_OF_SERVERS: Self = Self {
         in_torture: false,
         changes_state: true,
         restriction: Some(Restriction {

@@ -1,11 +1,12 @@
 //! Maelstrom's workloads: the requests of clients, and the meaning of the responses
 //! (<https://github.com/jepsen-io/maelstrom/blob/main/doc/workloads.md>).
 
-use quorate_checker::{Datum, Isolation};
+use quorate_checker::Isolation;
 use serde_json::{Value as Json, json};
 
 use super::{Body, ErrorCode, HARNESS, Message, fields};
 use crate::client::{Action, KnownError, LockAction, Operation, Response, json_value};
+use crate::object::{Returns, any};
 use crate::promise::Condition;
 use crate::protocol::{Key, Object};
 
@@ -240,11 +241,12 @@ impl MaelstromWorkload {
             (Self::GCounter | Self::PnCounter, Action::Read, "read_ok") => {
                 field("value").as_i64().map(|count| Response::Value(Some(count)))
             }
-            (_, Action::Transact(transaction), "txn_ok") => {
-                let asked = transaction.datum(self.objects()[0], key);
-                completed(&asked, field("txn"), self == Self::TxnListAppend)
+            (_, Action::Transact(_), "txn_ok") => {
+                Returns::Accesses.response(self.objects()[0], *operation, field("txn"))
             }
-            (_, Action::Generate, "generate_ok") if !is_rounded(field("id")) => any(field("id")),
+            (_, Action::Generate, "generate_ok") => {
+                Returns::Anything.response(Object::IdGenerator, *operation, field("id"))
+            }
             (_, Action::Echo(_), "echo_ok") => any(field("echo")),
             (_, Action::Lock(LockAction::Acquire), "acquire_ok") => Some(Response::Value(None)),
             (_, Action::Lock(LockAction::Release(_)), "release_ok") => Some(Response::Written),
@@ -313,47 +315,6 @@ fn elements(key: Key, keys: Key, set: &Json) -> Option<Response> {
         }
     }
     Some(Response::Value(Some(mask)))
-}
-
-/// A result of any type; `None` if it is null.
-fn any(result: &Json) -> Option<Response> {
-    let result: Datum = serde_json::from_value(result.clone()).ok()?;
-    (result != Datum::Nil).then(|| Response::Answer(Box::new(result)))
-}
-
-/// Whether a value has an integer beyond 64 bits. It was rounded when the message was parsed, so different ones may look
-/// equal.
-fn is_rounded(value: &Json) -> bool {
-    const EXACT_MOST: f64 = 9_007_199_254_740_992.0;
-    match value {
-        Json::Number(number) => {
-            number.is_f64() && number.as_f64().is_some_and(|number| number.abs() >= EXACT_MOST)
-        }
-        Json::Array(items) => items.iter().any(is_rounded),
-        Json::Object(fields) => fields.values().any(is_rounded),
-        _ => false,
-    }
-}
-
-/// The transaction `asked` with the values that it read; `None` if they have the wrong type, or if anything else differs.
-fn completed(asked: &Datum, answer: &Json, reads_lists: bool) -> Option<Response> {
-    let answer: Datum = serde_json::from_value(answer.clone()).ok()?;
-    let (Datum::List(accesses), Datum::List(results)) = (asked, &answer) else { return None };
-    let is_int = |value: &Datum| matches!(value, Datum::Int(_));
-    let is_value = |value: &Datum| match value {
-        Datum::Nil => true,
-        Datum::List(elements) => reads_lists && elements.iter().all(is_int),
-        value => !reads_lists && is_int(value),
-    };
-    let is_result = |(access, result): (&Datum, &Datum)| match (access, result) {
-        (Datum::List(access), Datum::List(result)) if access[2] == Datum::Nil => {
-            result.len() == access.len() && result[..2] == access[..2] && is_value(&result[2])
-        }
-        _ => access == result,
-    };
-    let is_complete =
-        accesses.len() == results.len() && accesses.iter().zip(results).all(is_result);
-    is_complete.then(|| Response::Answer(Box::new(answer)))
 }
 
 /// The offsets and values of all records in the response to a poll; `None` if they are not a list of `[offset, value]`.

@@ -246,6 +246,7 @@ impl RealCluster {
             return None;
         }
         let is_missing = kind.needs_operator() && !is_upkept
+            || kind.own.is_some() && !self.own_faults().contains(&kind)
             || kind.maintenance.is_some_and(|what| self.maintenance(what).is_none())
             || *kind == FaultKind::REMOVE_MEMBER && self.members().is_none()
             || *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && self.snapshot_transfer().is_none();

@@ -96,6 +96,10 @@ impl RunSpec {
     pub(crate) fn promise_of_described(&self, real: &RealCluster) -> Promise {
         let (hazards, registers) =
             (Hazards { object: Object::Register, ..self.hazards() }, self.clients.registers);
+        let stated = self.stated_promise().map(|condition| {
+            real.promise_after_loss(hazards)
+                .unwrap_or_else(|| Promise { condition, ..own::declared(&real.spec) })
+        });
         let of_quorums =
             real.terms(self.config.n).and_then(|terms| terms.choice().ok()?.promise(hazards));
         let has_quorums = of_quorums.is_some();
@@ -114,6 +118,9 @@ impl RunSpec {
                 rule: None,
                 source: "the workload",
             };
+        }
+        if let Some(stated) = stated {
+            return stated;
         }
         // Quorums make reads and writes linearizable at best. Any other change needs consensus for that.
         let has_one_order = store.condition == Condition::Linearizable && !has_quorums;
@@ -168,7 +175,10 @@ impl RunSpec {
             .map(|fault| fault.kind)
             .chain(self.audit_restarts_nodes().then_some(&FaultKind::CRASH));
         let mut kinds = self.nemesis.iter().map(|fault| fault.kind).chain(of_steps);
-        kinds.find(|kind| !HARMLESS.contains(kind) && kind.maintenance.is_none())
+        kinds.find(|kind| match kind.own {
+            Some(_) => kind.is_own_restart(),
+            None => !HARMLESS.contains(kind) && kind.maintenance.is_none(),
+        })
     }
 
     /// Lets a run test the guarantee that its user has declared, if that may be less than linearizability.
@@ -182,7 +192,12 @@ impl RunSpec {
         };
         let is_register = self.clients.registers.object == Object::Register;
         let is_cleared = self.fault_that_clears_memory().is_some();
-        if has_settings || is_cleared || is_register && self.has_declared_guarantee() && is_weak() {
+        let is_stated = !is_register && self.stated_promise().is_some();
+        if has_settings
+            || is_cleared
+            || is_stated
+            || is_register && self.has_declared_guarantee() && is_weak()
+        {
             self.expect = Expectation::Promise;
         }
     }

@@ -4,33 +4,24 @@ use std::collections::BTreeMap;
 
 use hyper::header::{HeaderName, HeaderValue};
 use hyper::{Method, Uri};
+use quorate_harness::object::Call;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 
+use super::objects::entry_for;
 use super::wrong;
 use crate::cluster::own_server::{
     HttpApi, NamedSettings, RequestTemplate, ResponsePattern, filled, variable_of, variables_in,
 };
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::own::functions;
 use crate::workloads::client_program::patterns;
 use crate::workloads::file::File;
 use crate::workloads::resolve::Resolved;
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct Raw {
-    read: String,
-    write: String,
-    cas: Option<String>,
-    create: Option<String>,
-    delete: Option<String>,
-    append: Option<String>,
-    increment: Option<String>,
-    add: Option<String>,
-    read_list: Option<String>,
-    read_counter: Option<String>,
-    read_set: Option<String>,
     #[serde(default)]
     headers: BTreeMap<String, String>,
     value: Option<String>,
@@ -40,10 +31,37 @@ struct Raw {
     ok: Vec<toml::Value>,
     missing: Option<Vec<toml::Value>>,
     differs: Option<Vec<toml::Value>>,
+    rejected: Option<Vec<toml::Value>>,
     redirects: Option<bool>,
+    #[serde(flatten)]
+    templates: BTreeMap<String, toml::Value>,
 }
 
-pub(super) fn api(file: &File, settings: &NamedSettings) -> Resolved<HttpApi> {
+/// The fields of [`Raw`] that are no templates.
+const OTHERS: [&str; 9] = [
+    "headers",
+    "value",
+    "siblings",
+    "context",
+    "ok",
+    "missing",
+    "differs",
+    "rejected",
+    "redirects",
+];
+
+impl Raw {
+    fn template(&self, name: &str) -> Option<&str> {
+        self.templates.get(name)?.as_str()
+    }
+}
+
+pub(super) fn api(
+    file: &File,
+    spec: &ClusterSpec,
+    settings: &NamedSettings,
+    own_operations: &[&'static str],
+) -> Resolved<HttpApi> {
     let raw = file.get::<Raw>("server.http")?.ok_or_else(|| wrong(file, "http", "is missing"))?;
     if raw.value.siblings.is_some() || raw.value.context.is_some() {
         let quorums: toml::Table = file.get_or("server.quorums", toml::Table::new())?;
@@ -58,57 +76,133 @@ pub(super) fn api(file: &File, settings: &NamedSettings) -> Resolved<HttpApi> {
             ));
         }
     }
-    checked(raw.value, settings).map_err(|problem| wrong(file, "http", problem))
+    checked(raw.value, spec, settings, own_operations)
+        .map_err(|problem| wrong(file, "http", problem))
+}
+
+/// The calls of the objects that are offered.
+fn offered_calls(raw: &Raw, spec: &ClusterSpec) -> Vec<&'static Call> {
+    let mut all: Vec<&Call> =
+        spec.clients.objects.iter().flat_map(|(object, _)| object.kind().calls).collect();
+    if !spec.clients.lacks_registers {
+        all.extend(Object::Register.kind().calls);
+    }
+    for (object, change, _) in functions::OBJECTS {
+        if raw.templates.contains_key(change) {
+            all.extend(if object == Object::List {
+                Call::OF_SINGLE_LIST
+            } else {
+                object.kind().calls
+            });
+        }
+    }
+    all
+}
+
+/// Why a field is of no use, given the names of the templates that are.
+fn unused(name: &str, used: &[&str]) -> String {
+    let owner = Object::ALL
+        .into_iter()
+        .find(|object| object.kind().calls.iter().any(|call| call.name == name));
+    match (functions::OBJECTS.iter().find(|(.., read)| *read == name), owner) {
+        (Some((_, change, _)), _) => {
+            format!("`{name}` has no effect alone; expected `{change}` as well")
+        }
+        (_, Some(Object::Register)) => {
+            format!("`{name}` has no effect alone; expected `read` and `write`")
+        }
+        (_, Some(object)) => format!(
+            "`{name}` has no effect alone; expected {} in [server.objects]",
+            entry_for(object)
+        ),
+        (None, None) => {
+            let further: Vec<&str> =
+                functions::further().filter(|name| !used.contains(name)).collect();
+            let known = [used, &further, &OTHERS].concat();
+            format!("unknown field `{name}`, expected one of `{}`", known.join("`, `"))
+        }
+    }
 }
 
 /// The templates, by the names of their fields.
 fn templates(
     raw: &Raw,
+    spec: &ClusterSpec,
     settings: &[(&str, String)],
+    own_operations: &[&'static str],
 ) -> Result<SortedMap<&'static str, RequestTemplate>, String> {
-    const KEY: &[&str] = &["KEY"];
-    const BOTH: &[&str] = &["KEY", "VALUE"];
-    let mut all = vec![
-        ("read", Some(&raw.read), KEY),
-        ("write", Some(&raw.write), BOTH),
-        (functions::CAS, raw.cas.as_ref(), &["KEY", "VALUE", "EXPECTED"]),
-        ("create", raw.create.as_ref(), BOTH),
-        (functions::DELETE, raw.delete.as_ref(), KEY),
-    ];
-    for (object, change, read) in functions::OBJECTS {
-        let (of_change, of_read) = match object {
-            Object::List => (&raw.append, &raw.read_list),
-            Object::Counter => (&raw.increment, &raw.read_counter),
-            _ => (&raw.add, &raw.read_set),
-        };
-        match of_change {
-            Some(text) => all.extend([
-                (change, Some(text), BOTH),
-                (read, of_read.as_ref().or(Some(&raw.read)), KEY),
-            ]),
-            None if of_read.is_some() => {
-                return Err(format!("`{read}` has no effect alone; expected `{change}` as well"));
-            }
-            None => {}
-        }
+    const BOTH: &[&str] = &["key", "value"];
+    let mut wanted: Vec<(&'static str, &[&str])> =
+        offered_calls(raw, spec).iter().map(|call| (call.name, call.arguments)).collect();
+    wanted.extend((!spec.clients.lacks_registers).then_some((functions::CREATE, BOTH)));
+    wanted.extend(own_operations.iter().map(|name| (*name, &[][..])));
+    let mut used: Vec<&str> = wanted.iter().map(|(name, _)| *name).collect();
+    let has_read = |name: &str| functions::OBJECTS.iter().any(|(.., read)| *read == name);
+    used.extend(
+        used.iter().any(|name| has_read(name) && !used.contains(&"read")).then_some("read"),
+    );
+    if let Some(name) = raw.templates.keys().find(|name| !used.contains(&name.as_str())) {
+        return Err(unused(name, &used));
     }
-    let parsed = all.into_iter().filter_map(|(name, text, variables)| {
-        let context =
-            ["write", functions::DELETE].contains(&name).then(|| ("CONTEXT", "1".to_owned()));
-        let optional: Vec<_> = settings.iter().cloned().chain(context).collect();
-        Some(
-            template(text?, variables, &optional)
-                .map(|it| (name, it))
-                .map_err(|problem| format!("`{name}`: {problem}")),
-        )
-    });
-    parsed.collect()
+    let mut all = SortedMap::new();
+    for (name, arguments) in wanted {
+        let variables: Vec<String> =
+            arguments.iter().map(|argument| argument.to_ascii_uppercase()).collect();
+        let variables: Vec<&str> = variables.iter().map(String::as_str).collect();
+        let example = format!(
+            "{name} = \"POST /{name}{}\"",
+            variables.iter().map(|variable| format!("/${variable}")).collect::<Vec<_>>().concat()
+        );
+        let text = match raw
+            .templates
+            .get(name)
+            .or_else(|| raw.templates.get("read").filter(|_| has_read(name)))
+        {
+            Some(given) => given.as_str().ok_or_else(|| {
+                format!("`{name}`: found {given}; expected a template, such as {example}")
+            })?,
+            None if [
+                functions::CAS,
+                functions::CREATE,
+                functions::DELETE,
+                functions::FENCED_WRITE,
+            ]
+            .contains(&name) =>
+            {
+                continue;
+            }
+            None => {
+                return Err(format!(
+                    "missing field `{name}`; expected a template, such as {example}"
+                ));
+            }
+        };
+        let further: &[&str] = match name {
+            "write" | functions::DELETE => &["CONTEXT", "PROCESS"],
+            _ if own_operations.contains(&name) => &["KEY", "VALUE", "PROCESS"],
+            _ => &["PROCESS"],
+        };
+        // A release may go by the owner instead of the token.
+        let (optional, variables): (Vec<&str>, Vec<&str>) = variables
+            .into_iter()
+            .partition(|variable| *variable == "TOKEN" && name != functions::FENCED_WRITE);
+        let optional = further.iter().chain(&optional).map(|variable| (*variable, "1".to_owned()));
+        let optional: Vec<_> = settings.iter().cloned().chain(optional).collect();
+        all.insert(
+            name,
+            template(text, &variables, &optional)
+                .map_err(|problem| format!("`{name}`: {problem}"))?,
+        );
+    }
+    Ok(all)
 }
 
 /// A write without its context would leave siblings behind, and the store would be blamed for them.
 fn check_context(raw: &Raw) -> Result<(), String> {
-    let has_it = |text: &String| variables_in(text).any(|name| name == "CONTEXT");
-    let problem = match (&raw.context, has_it(&raw.write) || raw.headers.values().any(has_it)) {
+    let has_it = |text: &str| variables_in(text).any(|name| name == "CONTEXT");
+    let (is_in_headers, delete) =
+        (raw.headers.values().any(|value| has_it(value)), raw.template(functions::DELETE));
+    let problem = match (&raw.context, raw.template("write").is_some_and(has_it) || is_in_headers) {
         _ if raw.siblings.as_ref().is_some_and(|pointer| !pointer.starts_with('/')) => {
             "`siblings`: expected a JSON pointer, such as \"/values\" or \"/versions/*/value\""
         }
@@ -116,13 +210,10 @@ fn check_context(raw: &Raw) -> Result<(), String> {
             "`context`: expected a JSON pointer, or the name of a header"
         }
         (Some(_), false) => "`context` is never sent; expected $CONTEXT in `write` or in `headers`",
-        (Some(_), true)
-            if raw.delete.as_ref().is_some_and(|delete| !has_it(delete))
-                && !raw.headers.values().any(has_it) =>
-        {
+        (Some(_), true) if delete.is_some_and(|delete| !has_it(delete)) && !is_in_headers => {
             "`delete` does not say which values it removes; expected $CONTEXT in it, or no `delete`"
         }
-        (None, is_used) if is_used || raw.delete.as_ref().is_some_and(has_it) => {
+        (None, is_used) if is_used || delete.is_some_and(has_it) => {
             "$CONTEXT has no source; expected `context` with a JSON pointer or the name of a header"
         }
         _ => return Ok(()),
@@ -130,12 +221,17 @@ fn check_context(raw: &Raw) -> Result<(), String> {
     Err(problem.to_owned())
 }
 
-fn checked(raw: Raw, settings: &NamedSettings) -> Result<HttpApi, String> {
+fn checked(
+    raw: Raw,
+    spec: &ClusterSpec,
+    settings: &NamedSettings,
+    own_operations: &[&'static str],
+) -> Result<HttpApi, String> {
     // If all values of a setting fit into a path or a header at once, then each one does.
     let settings: Vec<(&str, String)> =
         settings.0.iter().map(|(name, values)| (variable_of(name), values.concat())).collect();
     check_context(&raw)?;
-    let templates = templates(&raw, &settings)?;
+    let templates = templates(&raw, spec, &settings, own_operations)?;
     let headers: Vec<(String, String)> = raw.headers.into_iter().collect();
     for (name, value) in &headers {
         let whole = filled(value, &settings);
@@ -158,7 +254,8 @@ fn checked(raw: Raw, settings: &NamedSettings) -> Result<HttpApi, String> {
         return Err("`value`: expected a JSON pointer, such as \"/value\" or \"/results/0/$KEY\""
             .to_owned());
     }
-    if raw.cas.is_none() && (raw.create.is_some() || raw.differs.is_some()) {
+    let has = |name| templates.contains_key(name);
+    if !has(functions::CAS) && (has(functions::CREATE) || raw.differs.is_some()) {
         return Err("`create` and `differs` have no effect without `cas`".to_owned());
     }
     Ok(HttpApi {
@@ -170,6 +267,7 @@ fn checked(raw: Raw, settings: &NamedSettings) -> Result<HttpApi, String> {
         ok: listed("ok", Some(raw.ok), &[])?,
         missing: listed("missing", raw.missing, &[404])?,
         differs: listed("differs", raw.differs, &[412])?,
+        rejected: listed("rejected", raw.rejected, &[409])?,
         follows_redirects: raw.redirects.unwrap_or(true),
     })
 }

@@ -9,6 +9,7 @@ use quorate_harness::client::{Action, Operation};
 use quorate_harness::protocol::NodeId;
 use quorate_knowledge::databases::live::AnyClient;
 use quorate_knowledge::databases::own::Shell;
+use quorate_knowledge::databases::own::functions::Message;
 use rustix::io::ioctl_fionread;
 
 use super::{ClientFactory, LATE_MAX, Program, START_MAX};
@@ -43,9 +44,7 @@ impl ClientFactory {
         await_responses(&mut started, cancel);
         let mut started = started.into_iter();
         (0..count as usize)
-            .map(|client| {
-                self.with_siblings(program.client(started.next(), timeouts.of_client(client)))
-            })
+            .map(|client| self.wrapped(program.client(started.next(), timeouts.of_client(client))))
             .collect()
     }
 }
@@ -55,12 +54,13 @@ impl Program {
         let mut shell = self.spawn(node, timeout)?;
         let read =
             Operation { key: KEY, action: Action::read_of(self.cluster.spec().clients.object) };
+        let message = Message::of(self.cluster.spec(), read).ok_or(io::ErrorKind::Unsupported)?;
         shell
             .0
             .stdin
             .as_mut()
             .ok_or(io::ErrorKind::BrokenPipe)?
-            .write_all(self.request(1, read, serde_json::Value::Null).as_bytes())?;
+            .write_all(self.request(1, (0, &message), serde_json::Value::Null).as_bytes())?;
         Ok(shell)
     }
 }

@@ -104,9 +104,14 @@ async fn read(clients: &ClientFactory, node: NodeId) -> bool {
     let request = client::Request {
         process: 0,
         node,
-        operation: Operation { key: KEY, action: Action::Read },
+        operation: Operation { key: KEY, action: Action::read_of(clients.object()) },
     };
-    matches!(clients.client().invoke(request).await, Response::Value(_))
+    let response = clients.client().invoke(request).await;
+    response == Response::REJECTED
+        || matches!(
+            response,
+            Response::Value(_) | Response::ValueAt(..) | Response::Answer(_) | Response::Written
+        )
         || std::future::pending().await
 }
 

@@ -37,6 +37,8 @@ pub(super) struct Lifecycle {
     damage: Vec<(Damage, Flag)>,
     pub(super) disk: DiskState,
     pub(super) is_upgraded: bool,
+    /// Whether a fault of the user is in force, at whose end it restarts.
+    pub(super) may_exit: bool,
     /// Whether an operator would wait for it after its next start.
     is_expected_back: bool,
     returning: Option<Returning>,
@@ -79,6 +81,7 @@ impl Lifecycle {
     /// Whether the exit of a program of the node is no failure, though the node is not known to be down yet.
     pub(super) fn expects_exit(&self) -> bool {
         self.shutdown.is_some()
+            || self.may_exit
             || self.disk.is_damaged
             || self.disk.is_full
             || self.timed_kill.as_ref().is_some_and(|kill| kill.has_fired.is_set())
@@ -109,6 +112,8 @@ impl Lifecycle {
             Some("while its disk was full")
         } else if self.disk.is_damaged {
             Some("after damage to its files")
+        } else if self.may_exit {
+            Some("during a fault that restarts it")
         } else {
             self.shutdown.as_ref().map(|_| "during its shutdown")
         }

@@ -10,7 +10,8 @@ use quorate_platform::process::Crash;
 use serde::{Deserialize, Serialize};
 
 use super::dates;
-use crate::campaigns::torture::live::NODE_FAILURE;
+use crate::judge::{DEFECTS, NODE_FAILURE};
+use quorate_harness::protocol::Object;
 
 /// The number of words of an error message that identify it.
 const WORDS_MAX: usize = 6;
@@ -40,10 +41,18 @@ impl Signature {
         anomaly: &str,
         evidence: &str,
     ) -> Self {
+        let object = reproduction.clients.registers.object;
         let detail = match reproduction.config.mutant {
             _ if anomaly == NODE_FAILURE => Crash::in_error(evidence)
                 .map_or_else(|| error_words(evidence), |it| crash_words(&it)),
             Some(mutant) => mutant.name().to_owned(),
+            // Two objects of a store may have the same anomaly by different bugs.
+            None if reproduction.stated_promise().is_some()
+                && object != Object::Register
+                && !DEFECTS.contains(&anomaly) =>
+            {
+                object.name().to_owned()
+            }
             None => String::new(),
         };
         let (workload, anomaly) = (workload.to_owned(), anomaly.to_owned());

@@ -122,20 +122,17 @@ impl Reach {
         if self.by_fault.is_empty() && self.with_faults > 0 {
             return None;
         }
-        let is_possible = |kind: &&&FaultKind| {
+        let is_possible = |kind: &&FaultKind| {
             kind.unsupported_by(NodeKind::System).is_none()
                 && real.lacks(kind).is_none()
-                && ***kind != FaultKind::READ_AT_ALL
+                && **kind != FaultKind::READ_AT_ALL
         };
         let is_tried = |name: &str| {
             self.by_fault.contains_key(name)
                 || name == FaultKind::CRASH.name && self.by_fault.contains_key(POWER_FAILURE)
         };
-        let names = FaultKind::KINDS
-            .iter()
-            .filter(is_possible)
-            .map(|kind| kind.name)
-            .chain([POWER_FAILURE]);
+        let names =
+            real.fault_kinds().filter(is_possible).map(|kind| kind.name).chain([POWER_FAILURE]);
         let untried: SortedSet<&str> = names.filter(|name| !is_tried(name)).collect();
         (!untried.is_empty())
             .then(|| format!("these kinds of faults: {}", Vec::from_iter(untried).join(", ")))

@@ -42,6 +42,9 @@ pub(super) struct Clients {
     pub(super) offsets: BTreeMap<(u32, Key), Version>,
     /// `None` unless clients use locks.
     pub(super) locks: Option<Locks>,
+    /// The number of operations of a rule of the user that clients draw.
+    pub(super) own_drawn: usize,
+    pub(super) has_own_operations: bool,
     /// `None` unless a runbook has groups of clients.
     pub(super) groups: Option<Box<Groups>>,
     /// After a load, the nodes through which each object is read at the end, and only a few times.
@@ -70,7 +73,9 @@ impl Clients {
             ops: 0,
             elsewhere: BTreeMap::new(),
             offsets: BTreeMap::new(),
-            locks: Locks::new(&workload.clients),
+            locks: Locks::new(&workload.clients, workload.builds_locks()),
+            own_drawn: workload.own_rule().map_or(0, |rule| rule.drawn),
+            has_own_operations: workload.own_rule().is_some(),
             groups: None,
             final_nodes: None,
             initial_value: None,

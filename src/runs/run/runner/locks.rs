@@ -18,6 +18,8 @@ const STALL_EVERY: u64 = 4;
 #[derive(Debug, Clone)]
 pub(super) struct Locks {
     object: Object,
+    /// Whether clients build the locks from registers.
+    are_built: bool,
     fencing: bool,
     /// By worker.
     clients: Vec<LockClient>,
@@ -39,10 +41,11 @@ struct LockClient {
 
 impl Locks {
     /// `None` if clients use other objects.
-    pub(super) fn new(clients: &Clients) -> Option<Self> {
+    pub(super) fn new(clients: &Clients, are_built: bool) -> Option<Self> {
         let object = clients.registers.object;
         object.is_lock().then(|| Self {
             object,
+            are_built,
             fencing: clients.fencing,
             clients: vec![LockClient::default(); clients.count as usize],
             granted: 0,
@@ -63,12 +66,12 @@ impl Locks {
 
     /// The first request of an operation.
     ///
-    /// A fenced mutex is a register that each acquire and each release increments: it is held while its value is odd,
+    /// A fenced mutex that clients build is a register that each acquire and each release increments: it is held while its value is odd,
     /// and that value is the token.
     pub(super) fn request(&self, Operation { key, action }: Operation) -> Operation {
-        let action = match (self.object, action) {
-            (Object::FencedMutex, Action::Lock(LockAction::Acquire)) => Action::Read,
-            (Object::FencedMutex, Action::Lock(LockAction::Release(token))) => {
+        let action = match (self.are_built, action) {
+            (true, Action::Lock(LockAction::Acquire)) => Action::Read,
+            (true, Action::Lock(LockAction::Release(token))) => {
                 Action::Cas { expected: Some(token), new: token.saturating_add(1) }
             }
             (_, Action::Lock(LockAction::Write(token))) if !self.fencing => Action::Write(token),
@@ -86,9 +89,8 @@ impl Locks {
     ) -> ControlFlow<Response, Operation> {
         let client = &mut self.clients[worker as usize];
         let claimed = client.claimed.take();
-        let was_read = self.object == Object::FencedMutex
-            && action == Action::Lock(LockAction::Acquire)
-            && claimed.is_none();
+        let was_read =
+            self.are_built && action == Action::Lock(LockAction::Acquire) && claimed.is_none();
         let result = match response {
             Response::Value(found) | Response::ValueAt(found, _) if was_read => {
                 let count = found.unwrap_or(0);

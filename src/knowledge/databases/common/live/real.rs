@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use quorate_harness::nemesis::FaultKind;
 use quorate_harness::promise::{Condition, Hazards, Promise};
 use quorate_harness::support::time::Nanos;
 
@@ -85,6 +86,26 @@ impl RealCluster {
 
     /// What the system guarantees in these modes despite these hazards.
     pub fn promise(&self, hazards: Hazards) -> Promise {
+        self.promise_after_loss(hazards).unwrap_or_else(|| {
+            let promise = self.system.db.promise(self.modes, &self.spec);
+            match self.modes.isolation {
+                Some(isolation) => isolation.promise(promise),
+                None => promise,
+            }
+        })
+    }
+
+    /// The built-in kinds of faults, and those that its workload defines.
+    pub fn fault_kinds(&self) -> impl Iterator<Item = &'static FaultKind> {
+        FaultKind::KINDS.iter().chain(self.own_faults()).copied()
+    }
+
+    pub fn own_faults(&self) -> &[&'static FaultKind] {
+        self.spec.server.as_ref().map_or(&[], |server| &server.additions.faults)
+    }
+
+    /// What is left if these hazards may lose its data; `None` if they may not.
+    pub(crate) fn promise_after_loss(&self, hazards: Hazards) -> Option<Promise> {
         let unsynced = self.system.db.unsynced(self.modes, &self.spec);
         let forgotten = self.system.db.disk_loss_hazard(self.modes, &self.spec);
         let losses = [
@@ -99,27 +120,17 @@ impl RealCluster {
                 "a node that has lost its disk returns without what it acknowledged",
             ),
         ];
-        match losses
-            .into_iter()
-            .filter(|(happens, ..)| *happens)
-            .find_map(|(_, loss, because)| Some((loss?, because)))
-        {
-            None => {
-                let promise = self.system.db.promise(self.modes, &self.spec);
-                match self.modes.isolation {
-                    Some(isolation) => isolation.promise(promise),
-                    None => promise,
-                }
-            }
-            Some((DataLossHazard { reason, remedy, source }, because)) => Promise {
-                condition: Condition::WrittenValues,
-                because: because.into(),
-                rule: None,
-                reason: reason.into(),
-                remedy: remedy.into(),
-                source,
-            },
-        }
+        let mut possible = losses.into_iter().filter(|(happens, ..)| *happens);
+        let (DataLossHazard { reason, remedy, source }, because) =
+            possible.find_map(|(_, loss, because)| Some((loss?, because)))?;
+        Some(Promise {
+            condition: Condition::WrittenValues,
+            because: because.into(),
+            rule: None,
+            reason: reason.into(),
+            remedy: remedy.into(),
+            source,
+        })
     }
 }
 

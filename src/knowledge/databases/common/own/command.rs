@@ -12,7 +12,7 @@ use quorate_harness::protocol::NodeId;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::described;
-use crate::cluster::own_server::filled;
+use crate::cluster::own_server::{command_of, filled};
 use crate::databases::internals::pending;
 use crate::databases::live::{Cluster, Member, Pending, Start};
 
@@ -76,6 +76,40 @@ pub(super) fn start(cluster: &Cluster, node: NodeId, start: Start) -> io::Result
     command.envs(address_variables(cluster, node)).env("QUORATE_DIR", &cluster.node(node).dir);
     command.env("QUORATE_START", how).current_dir(std::env::current_dir()?);
     Ok(command)
+}
+
+/// The variables of the commands of a service.
+fn service_variables(cluster: &Cluster, service: &Member) -> Vec<(&'static str, String)> {
+    let address = service.at(service.port.unwrap_or_default());
+    let mut variables = address_variables(cluster, 0);
+    variables.retain(|(name, _)| !["QUORATE_ID", "QUORATE_PEERS"].contains(name));
+    // Of two values of a variable, the later one counts.
+    variables.extend([
+        ("QUORATE_NODE", service.name.clone()),
+        ("QUORATE_IP", address.ip().to_string()),
+        ("QUORATE_PORT", address.port().to_string()),
+        ("QUORATE_ADDRESS", address.to_string()),
+        ("QUORATE_DIR", service.dir.display().to_string()),
+    ]);
+    variables
+}
+
+/// The command that starts a service.
+pub fn start_of_service(cluster: &Cluster, service: &Member) -> Command {
+    let script = described(cluster).command(command_of("services", &service.name, "start"));
+    let mut command = Command::new("sh");
+    command
+        .args(["-c", INIT, script.unwrap_or_default()])
+        .envs(service_variables(cluster, service));
+    command
+}
+
+/// The command `ready` or `init` of a service, if it has that.
+pub fn of_service(cluster: &Cluster, service: &Member, field: &str) -> Option<Command> {
+    let script = described(cluster).command(command_of("services", &service.name, field))?;
+    let mut command = Shell::command(script, service);
+    command.envs(service_variables(cluster, service));
+    Some(command)
 }
 
 /// A shell in the network of the thread that starts it. Dropping it kills its processes.

@@ -1,11 +1,9 @@
 //! What the templates and the client programs of the user call an operation, and what their reads return.
 
 use quorate_checker::Datum;
-use quorate_harness::client::{
-    Action, KnownError, Response, Transaction, corrupt_value, json_value, stored_value,
-};
-use quorate_harness::object::SET_SIZE;
-use quorate_harness::protocol::{Key, Object, Value};
+use quorate_harness::client::{Action, KnownError, Operation, Response};
+use quorate_harness::object::{Call, Returns, register_value};
+use quorate_harness::protocol::{Object, Value};
 use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::text::warn_once;
 use serde_json::Value as Json;
@@ -14,11 +12,15 @@ use crate::cluster::spec::ClusterSpec;
 
 pub const CAS: &str = "cas";
 pub const DELETE: &str = "delete";
+/// A compare-and-set that expects no key has a template of its own.
+pub const CREATE: &str = "create";
+/// Without this operation, Quorate is the resource that a lease protects.
+pub const FENCED_WRITE: &str = "fenced_write";
 
 pub static NOT_FOUND: KnownError =
     KnownError::info("", "not-found", "the delete may have been recorded");
 
-/// The further objects, each with the names of its change and of its read. Lists show most, so they come first.
+/// The objects that an operation alone offers, each with the names of its change and of its read. Lists show most, so they come first.
 pub const OBJECTS: [(Object, &str, &str); 3] = [
     (Object::List, "append", "read_list"),
     (Object::Counter, "increment", "read_counter"),
@@ -28,6 +30,18 @@ pub const OBJECTS: [(Object, &str, &str); 3] = [
 /// The operations that a workload can offer besides reads and writes.
 pub fn further() -> impl Iterator<Item = &'static str> {
     [CAS, DELETE].into_iter().chain(OBJECTS.map(|(_, change, _)| change))
+}
+
+/// The same, and those that only an object in `objects` may have.
+pub fn optional() -> impl Iterator<Item = &'static str> {
+    further().chain([FENCED_WRITE])
+}
+
+/// The names of all operations of all objects.
+pub fn all_names() -> impl Iterator<Item = &'static str> {
+    let calls =
+        Object::ALL.into_iter().flat_map(|object| object.kind().calls).chain(Call::OF_SINGLE_LIST);
+    calls.map(|call| call.name).chain([CREATE])
 }
 
 /// The operation that changes an object; `None` for a register, and for what is built from registers.
@@ -40,53 +54,87 @@ pub fn has_found_no_key(response: &Response) -> bool {
     [Response::REJECTED, Response::Error(&NOT_FOUND)].contains(response)
 }
 
-pub fn is_read(action: Action) -> bool {
-    matches!(action, Action::Read | Action::Transact(Transaction::READ))
+/// An operation as templates and client programs get it.
+#[derive(Debug, Clone)]
+pub struct Message {
+    pub name: &'static str,
+    pub arguments: Vec<(&'static str, Json)>,
+    /// `None` for an operation of a rule of the user.
+    pub call: Option<&'static Call>,
 }
 
-pub fn name(object: Object, action: Action) -> &'static str {
-    match OBJECTS.iter().find(|(own, ..)| *own == object) {
-        Some((.., read)) if is_read(action) => read,
-        Some((_, change, _)) => change,
-        None => action.name(),
-    }
-}
-
-/// The value that an action puts into its object.
-pub fn argument(action: Action) -> Option<Value> {
-    match action {
-        Action::DELETE => None,
-        Action::Write(value)
-        | Action::Add(value)
-        | Action::Insert(value)
-        | Action::Cas { new: value, .. } => Some(value),
-        Action::Transact(transaction) => transaction.first.map(|value| value.get().into()),
-        _ => None,
-    }
-}
-
-/// The value of a register: an integer, also as a string. Null and the empty string stand for a key that was never
-/// written.
-pub fn register_value(json: &Json) -> Option<Value> {
-    match json {
-        Json::String(text) => (!text.is_empty()).then(|| stored_value(text)),
-        other => json_value(other),
-    }
-}
-
-/// Like [`found`], but an array is a list of siblings if the store keeps them. Null among them is a delete.
-pub fn found_in(spec: &ClusterSpec, key: Key, json: &Json) -> Response {
-    match json {
-        Json::Array(all) if spec.keeps_siblings() => Response::Answer(Box::new(Datum::List(
-            all.iter().filter_map(register_value).map(Datum::Int).collect(),
-        ))),
-        Json::Array(_) if spec.clients.object == Object::Register => {
-            warn_once(
-                "a read has returned an array; if these are siblings, declare versions = \"vector-clocks\" in [server.quorums]",
-            );
-            found(Object::Register, key, json)
+impl Message {
+    /// `None` if the object of these clients has no such operation.
+    pub fn of(spec: &ClusterSpec, operation: Operation) -> Option<Self> {
+        if let Some((place, value)) = operation.action.as_own() {
+            let name = spec.server.as_ref()?.additions.rule.as_ref()?.operations.get(place)?;
+            return Some(Self {
+                name,
+                arguments: vec![("key", operation.key.into()), ("value", value.into())],
+                call: None,
+            });
         }
-        _ => found(spec.clients.object, key, json),
+        let object = spec.clients.object;
+        let is_single = object == Object::List && spec.stated(object).is_none();
+        let call = Call::find(
+            if is_single { Call::OF_SINGLE_LIST } else { object.kind().calls },
+            operation.action,
+        )?;
+        Some(Self {
+            name: call.name,
+            arguments: call.arguments_of(object, operation),
+            call: Some(call),
+        })
+    }
+
+    pub fn returns(&self) -> Returns {
+        self.call.map_or(Returns::Anything, |call| call.returns)
+    }
+
+    pub fn may_be_rejected(&self) -> bool {
+        self.call.is_some_and(|call| call.may_be_rejected)
+    }
+
+    /// The response if it has returned this; `None` if that has the wrong form. An array is a list of siblings if the store
+    /// keeps them, and null among them is a delete.
+    pub fn response(
+        &self,
+        spec: &ClusterSpec,
+        operation: Operation,
+        result: &Json,
+    ) -> Option<Response> {
+        let object = spec.clients.object;
+        match (self.call, result) {
+            (None, _) => {
+                return Some(Response::Answer(Box::new(
+                    serde_json::from_value(result.clone()).ok()?,
+                )));
+            }
+            (_, Json::Array(all)) if operation.action == Action::Read && spec.keeps_siblings() => {
+                let values = all.iter().filter_map(register_value).map(Datum::Int);
+                return Some(Response::Answer(Box::new(Datum::List(values.collect()))));
+            }
+            (_, Json::Array(_))
+                if (object, operation.action) == (Object::Register, Action::Read) =>
+            {
+                warn_once(
+                    "a read has returned an array; if these are siblings, declare versions = \"vector-clocks\" in [server.quorums]",
+                )
+            }
+            _ => {}
+        }
+        self.returns().response(object, operation, result)
+    }
+
+    /// The response to a result in the wrong form. The operation may have taken effect.
+    pub fn malformed(&self, text: &str) -> Response {
+        static MALFORMED: KnownError =
+            KnownError::info("", KnownError::MALFORMED, "the result has the wrong form");
+        Response::Error(MALFORMED.with_text(&format!(
+            "{text} (expected as the result of `{}`: {})",
+            self.name,
+            self.returns().form()
+        )))
     }
 }
 
@@ -104,30 +152,6 @@ pub fn siblings_in(response: &Response) -> Option<Vec<Value>> {
         .iter()
         .filter_map(|datum| if let Datum::Int(value) = datum { Some(*value) } else { None });
     Some(values.collect::<SortedSet<_>>().into_iter().collect())
-}
-
-/// The response to a read that has found this. The checker sees every element, also one that no client has written.
-pub fn found(object: Object, key: Key, json: &Json) -> Response {
-    let element =
-        |json: &Json| register_value(json).unwrap_or_else(|| corrupt_value(json.to_string()));
-    let elements: Vec<Value> = match json {
-        _ if !matches!(object, Object::Set | Object::List) => {
-            return Response::Value(register_value(json));
-        }
-        Json::Array(all) => all.iter().map(element).collect(),
-        _ if register_value(json).is_none() => Vec::new(),
-        _ => return Response::malformed(&format!("{json} is no array")),
-    };
-    if object == Object::Set && elements.iter().all(|element| (0..=SET_SIZE).contains(element)) {
-        return Response::Value(Some(elements.iter().fold(0, |bits, element| bits | 1 << element)));
-    }
-    let all = Datum::List(elements.into_iter().map(Datum::Int).collect());
-    Response::Answer(Box::new(match object {
-        Object::List => {
-            Datum::List(vec![Datum::List(vec![Datum::text("r"), Datum::Int(key.into()), all])])
-        }
-        _ => all,
-    }))
 }
 
 /// A compare-and-set was rejected without the value that it found.

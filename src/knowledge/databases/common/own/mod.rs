@@ -6,7 +6,7 @@ pub(crate) mod model;
 mod operations;
 mod tcp;
 
-pub use command::{Shell, address_variables, backup_dir, complete};
+pub use command::{Shell, address_variables, backup_dir, complete, of_service, start_of_service};
 pub use functions::DIFFERS;
 pub(crate) use operations::MAINTENANCE;
 pub use operations::on as run_command;
@@ -23,7 +23,8 @@ use tokio::net::TcpStream;
 
 use super::internals::pending;
 use super::live::{
-    AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Role, Service, Start, SystemInfo,
+    AnyClient, Cluster, DataLossHazard, IsolationMode, Mode, Modes, Pending, Role, Service, Start,
+    SystemInfo,
 };
 use super::row::Compatible;
 use crate::cluster::own_server::{OwnServer, ServerInterface};
@@ -43,7 +44,7 @@ const FACTS: SystemInfo = SystemInfo {
     oldest: (0, 0),
     tried: "",
     has_cas: true,
-    objects: &[Object::Register, Object::Counter, Object::Set, Object::List],
+    objects: &Object::ALL,
     reads: &[Mode { name: "read", about: "as the client sends it" }],
     writes: &[Mode { name: "write", about: "as the client sends it" }],
     errors: &[],
@@ -71,17 +72,14 @@ static KINDS: LazyLock<Vec<Own>> = LazyLock::new(|| {
     let plain =
         [true, false].map(|has_cas| Own { protocol: None, facts: SystemInfo { has_cas, ..FACTS } });
     let compatible = protocols().map(|(system, Compatible { modes, .. })| {
-        let SystemInfo { name, mut reads, mut writes, errors, .. } = *system.facts();
+        let SystemInfo { name, mut reads, mut writes, errors, objects, .. } = *system.facts();
         let only = |all: &'static [Mode], name| {
             all.iter().find(|mode| mode.name == name).map_or(all, std::slice::from_ref)
         };
         if let Some((read, write)) = modes {
             (reads, writes) = (only(reads, read), only(writes, write));
         }
-        Own {
-            protocol: Some(name),
-            facts: SystemInfo { reads, writes, errors, objects: &[Object::Register], ..FACTS },
-        }
+        Own { protocol: Some(name), facts: SystemInfo { reads, writes, errors, objects, ..FACTS } }
     });
     plain.into_iter().chain(compatible).collect()
 });
@@ -116,7 +114,7 @@ fn described(cluster: &Cluster) -> &OwnServer {
 }
 
 /// The guarantee that the workload declares.
-fn declared(spec: &ClusterSpec) -> Promise {
+pub(crate) fn declared(spec: &ClusterSpec) -> Promise {
     Promise {
         condition: spec.declared(),
         because: "the workload declares it".to_owned(),
@@ -167,6 +165,11 @@ pub async fn listens(cluster: &Cluster, node: NodeId) -> Result<(), String> {
 impl Facts for Own {
     fn facts(&self) -> &SystemInfo {
         &self.facts
+    }
+
+    fn isolations(&self) -> &'static [IsolationMode] {
+        let row = protocols().find(|(row, _)| Some(row.facts().name) == self.protocol);
+        row.map_or(&[], |(row, _)| row.db.isolations())
     }
 
     fn check(&self, _: Modes, spec: &ClusterSpec, nodes: usize) -> Result<(), String> {

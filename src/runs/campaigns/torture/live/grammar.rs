@@ -58,7 +58,8 @@ const DECK: [Fault; 16] = [
 ];
 
 fn stops_node(fault: &FaultSchedule) -> bool {
-    fault.kind.part == Part::Nodes && fault.kind.maintenance.is_none()
+    fault.kind.part == Part::Nodes && fault.kind.maintenance.is_none() && fault.kind.own.is_none()
+        || fault.kind.is_own_restart()
         || *fault.kind == FaultKind::FULL_DISKS
 }
 
@@ -80,6 +81,8 @@ impl Stage<'_> {
         let duration = match fault.kind.part {
             // It ends as soon as it is done.
             _ if fault.kind.maintenance.is_some() => 2000 + self.failover,
+            // Nothing says how soon it has an effect.
+            _ if fault.kind.own.is_some() => self.failover,
             // A program reads its skew once a second.
             Part::Clocks => 2000,
             Part::Disks => 3 * BRIEF,
@@ -94,7 +97,11 @@ impl Stage<'_> {
     }
 
     fn deck(&self) -> Vec<FaultSchedule> {
-        DECK.into_iter().filter_map(|fault| self.brief(fault)).collect()
+        DECK.into_iter().chain(self.own_faults()).filter_map(|fault| self.brief(fault)).collect()
+    }
+
+    fn own_faults(&self) -> impl Iterator<Item = Fault> {
+        self.real.own_faults().iter().copied().map(Fault::Of)
     }
 
     /// Whether a fault is to cost an election. The longer that takes, the rarer it is, so that elections leave time for the rest.
@@ -240,6 +247,8 @@ impl Stage<'_> {
             .filter_map(|fault| self.brief(fault));
         let mut firsts: Vec<_> =
             dealt.take(DEALT as usize).map(|fault| self.with_role(fault, rng)).collect();
+        let own = self.in_turn(self.own_faults().filter_map(|fault| self.brief(fault)));
+        firsts.extend(own.map(|fault| self.with_role(fault, rng)));
         firsts.shuffle(rng);
         if let Some(isolation) = self.fault(&FaultKind::PARTITION, &[Leader], (SERVICE, 1)) {
             firsts.insert(0, self.through_failover(isolation));

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use quorate_harness::generator::{Mix, Pace, interval_of_rate};
 use quorate_harness::nemesis::FaultKind;
+use quorate_harness::protocol::Object;
 use quorate_harness::protocol::promise::Condition;
 use quorate_harness::support::rng::{Rng, Seed};
 use quorate_harness::support::time::{SECOND, exact_duration};
@@ -103,7 +104,11 @@ pub(super) fn draw(
     let is_leaderless = base.real().is_some_and(|real| {
         real.system.upkeep.is_some() && real.spec.programs.upgrade_to.is_none()
     });
-    if !is_leaderless || !base.varied.contains(&Aspect::Faults) || base.config.n < 3 {
+    if !is_leaderless
+        || !base.varied.contains(&Aspect::Faults)
+        || base.config.n < 3
+        || base.own_server().is_some() && base.clients.registers.object != Object::Register
+    {
         return Err(turn);
     }
     // A new store has more kinds of bugs than runbooks show, and it starts quickly.

@@ -85,11 +85,11 @@ pub(crate) fn faults_asked_for(workload: &RunSpec) -> BTreeSet<String> {
     let Some(real) = workload.real().filter(|_| workload.varied.contains(&Aspect::Faults)) else {
         return workload.fault_kinds();
     };
-    let is_supported = |kind: &&&FaultKind| {
+    let is_supported = |kind: &&FaultKind| {
         kind.unsupported_by(NodeKind::System).is_none() && real.lacks(kind).is_none()
     };
     let mut all: SortedSet<&str> =
-        FaultKind::KINDS.iter().filter(is_supported).map(|kind| kind.name).collect();
+        real.fault_kinds().filter(is_supported).map(|kind| kind.name).collect();
     all.insert(POWER_FAILURE);
     for fault in impossible_faults(workload) {
         all.remove(fault.kind);

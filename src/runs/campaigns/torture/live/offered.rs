@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use quorate_harness::protocol::Object;
 use quorate_harness::protocol::promise::Condition;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
@@ -96,7 +97,7 @@ pub(crate) fn strongest_variant(base: &RunSpec) -> RunSpec {
     strongest
 }
 
-/// The workload with the object of a turn. Half of the turns have registers, most of them with deletes.
+/// The workload with the object of a turn. Registers have at least every fourth turn, mostly with deletes.
 pub(super) fn with_operations(mut base: RunSpec, turn: u64) -> RunSpec {
     if base.own_server().is_none() {
         return base;
@@ -104,18 +105,34 @@ pub(super) fn with_operations(mut base: RunSpec, turn: u64) -> RunSpec {
     // Each cycle of the activities pairs them with other objects.
     let turn = turn.wrapping_add(turn / CYCLE);
     let varies_object = base.varied.remove(&Aspect::Object);
-    let with_object = |(object, change, _)| {
-        let mut variant = Some(base.clone()).filter(|_| varies_object && base.offers(change))?;
-        variant.set_object(object);
+    let (offered, own) = (base.offered_objects(), base.clients.registers.object);
+    let with_object = |object: &Object| {
+        let mut variant = Some(base.clone()).filter(|_| varies_object && *object != own)?;
+        variant.set_object(*object);
         variant.expect = Expectation::Promise;
         (variant.promise().condition > Condition::WrittenValues).then_some(variant)
     };
-    let mut others: Vec<RunSpec> = functions::OBJECTS.into_iter().filter_map(with_object).collect();
-    if turn.is_multiple_of(2) && !others.is_empty() {
-        return others.swap_remove(((turn / 2).saturating_sub(1) % others.len() as u64) as usize);
+    let mut others: Vec<RunSpec> = offered.iter().filter_map(with_object).collect();
+    let count = others.len() as u64;
+    // The number of turns so far that another object has had.
+    let earlier = match (own, count) {
+        (_, 0) => None,
+        (Object::Register, ..=3) => turn.is_multiple_of(2).then(|| (turn / 2).saturating_sub(1)),
+        _ => {
+            let every = if own == Object::Register { 4 } else { count + 1 };
+            let turn = turn.saturating_sub(1);
+            (!turn.is_multiple_of(every)).then(|| turn - turn / every - 1)
+        }
+    };
+    if let Some(earlier) = earlier {
+        return others.swap_remove((earlier % count) as usize);
     }
     // Deletes exclude compare-and-sets, and can hide a lost write.
-    if base.varied.contains(&Aspect::Values) && base.offers(DELETE) && turn % 3 != 2 {
+    if own == Object::Register
+        && base.varied.contains(&Aspect::Values)
+        && base.offers(DELETE)
+        && turn % 3 != 2
+    {
         base.lifecycle.deletes = 1;
     }
     base
@@ -137,7 +154,11 @@ pub(super) fn allows_cas(variant: &RunSpec) -> bool {
 pub(super) fn all(base: &RunSpec) -> BTreeSet<String> {
     let values =
         combinations(base).into_iter().flatten().map(|(name, value)| format!("{name}={value}"));
-    values.chain(functions::further().filter(|name| base.offers(name)).map(str::to_owned)).collect()
+    let is_stated =
+        |object: &Object| base.real().is_some_and(|real| real.spec.stated(*object).is_some());
+    let objects = base.offered_objects().into_iter().filter(is_stated).map(Object::name);
+    let operations = functions::further().filter(|name| base.offers(name));
+    values.chain(operations.chain(objects).map(str::to_owned)).collect()
 }
 
 /// Those of them that a run has.
@@ -145,6 +166,7 @@ pub(super) fn used_by(variant: &RunSpec) -> BTreeSet<String> {
     let registers = variant.clients.registers;
     let operations = [
         functions::change_of(registers.object),
+        Some(registers.object.name()),
         variant.has_deletes().then_some(DELETE),
         (registers.mix.cas > 0).then_some(CAS),
     ];
@@ -185,6 +207,49 @@ mod tests {
                 }
             }
             assert_eq!(faults, SortedSet::from(["partition", "pause", "slow-links"]));
+        }
+    }
+
+    #[test]
+    fn each_object_and_each_fault_of_a_file_gets_its_turn_soon() {
+        for seed in 0..6 {
+            let rng = &mut Seed(seed).fork("objects");
+            let objects: Vec<Object> = Object::ALL
+                .into_iter()
+                .filter(|object| *object == Object::Bank || rng.random_bool(0.3))
+                .collect();
+            let promise = |object: &Object| match object.kind().strongest {
+                Condition::Isolated(_) => "serializable",
+                Condition::AtLeastOnce => "at-least-once",
+                Condition::Durable => "durable",
+                Condition::Correct => "correct",
+                _ => "linearizable",
+            };
+            let entries = objects
+                .iter()
+                .map(|object| format!("objects.{} = '{}'\n", object.name(), promise(object)));
+            let file = parsed(&format!(
+                "[server]\nstart = 's'\nport = 1\nclient = 'c'\nfaults.split.start = 'x'\nservices.s3 = {{ start = 'x', port = 2 }}\n{}",
+                entries.collect::<Vec<_>>().concat()
+            ));
+            let mut base = file.to_spec().unwrap();
+            base.vary(file.open_aspects(base.real().unwrap()));
+            let (mut used, mut faults) = (BTreeSet::new(), SortedSet::new());
+            for turn in 1..=(objects.len() as u64 * 4 / 3 + 2).max(6) {
+                let variant = draw_turn(&base, turn, Seed(turn), Election::default());
+                let again = parsed(&variant.to_toml()).on_cluster_of(&base).unwrap();
+                assert_eq!((again.real(), again.promise()), (variant.real(), variant.promise()));
+                used.extend(used_by(&variant));
+                faults.extend(
+                    variant
+                        .nemesis
+                        .iter()
+                        .filter(|fault| fault.kind.own.is_some())
+                        .map(|fault| fault.kind.name),
+                );
+            }
+            assert_eq!(used, objects.iter().map(|object| object.name().to_owned()).collect());
+            assert_eq!(faults, SortedSet::from(["kill-s3", "partition-s3", "pause-s3", "split"]));
         }
     }
 

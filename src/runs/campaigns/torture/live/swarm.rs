@@ -233,7 +233,11 @@ impl<'a> Swarm<'a> {
 
     fn draw_object(&self, variant: &mut RunSpec, load: Load, rng: &mut Rng) -> Object {
         let (facts, own) = (self.real.system.facts(), self.base.clients.registers.object);
-        if !self.varies(Aspect::Object) || !matches!(load, Load::Contended | Load::Mixed) {
+        // The objects of a server of the user take turns instead.
+        if !self.varies(Aspect::Object)
+            || self.base.own_server().is_some()
+            || !matches!(load, Load::Contended | Load::Mixed)
+        {
             return own;
         }
         let objects: Vec<Object> = facts
@@ -285,7 +289,7 @@ impl<'a> Swarm<'a> {
     }
 
     fn draw_load(&self, variant: &mut RunSpec, object: Object, theme: Theme, rng: &mut Rng) {
-        let shape = theme.load.shape(object.has_transactions() && !variant.is_described());
+        let shape = theme.load.shape(object.has_transactions() && !variant.has_single_accesses());
         let mut clients = self.base.clients.count;
         if self.varies(Aspect::Clients) {
             clients = one_of(shape.clients, rng);
@@ -303,7 +307,7 @@ impl<'a> Swarm<'a> {
             };
             // Values that are soon left alone keep what went wrong, and new keys take other paths than old ones.
             if matches!(object, Object::Register | Object::RwRegister | Object::List)
-                || variant.is_described()
+                || variant.is_described() && matches!(object, Object::Set | Object::Counter)
             {
                 let ops = one_of(shape.ops_per_key, rng);
                 // Only reads show what such a server has, so a key must neither be overwritten for long, nor be hard to check.

@@ -36,6 +36,9 @@ pub(super) fn end<W: AnyWorld>(
     runner.drain(watch)?;
     let is_down = final_reads.as_ref().is_some_and(|reads| !reads.silent_nodes.is_empty())
         || recovery.as_ref().is_some_and(|recovery| recovery.took.is_none());
+    if !runner.has_stopped() {
+        runner.finish_own(watch)?;
+    }
     real::check_at_the_end(&mut runner, final_reads.as_mut(), is_down, watch)?;
     Ok(into_run(runner, final_reads, recovery))
 }

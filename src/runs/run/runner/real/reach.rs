@@ -91,7 +91,9 @@ impl Reach {
                 | StoreEvent::RemoveDead(_)
                 | StoreEvent::Join { .. },
             ) => return None,
+            Change::Own { kind, .. } if kind.is_own_restart() => return None,
             Change::SlowLinks { .. }
+            | Change::Own { .. }
             | Change::SetClocks(_)
             | Change::SlowDisks { .. }
             | Change::Messages(_)

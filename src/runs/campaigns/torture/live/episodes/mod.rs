@@ -49,6 +49,8 @@ pub(super) struct Activity {
     pub(super) strained: u32,
     /// The faults that bring it about; `None` if this cluster cannot have it.
     force: fn(&Stage<'_>) -> Option<Sequence>,
+    /// Faults that are each an episode by themselves, instead of forcing and disturbing anything.
+    each_alone: Option<fn(&Stage<'_>) -> Vec<FaultSchedule>>,
     /// A fault that lasts through many episodes.
     beside: Option<fn(&Stage<'_>) -> Option<FaultSchedule>>,
     phase: Phase,
@@ -260,7 +262,8 @@ impl Theme {
             None => Vec::new(),
         };
         let mut time = 0;
-        let order = others.into_iter().flat_map(|other| [other, main.clone()]);
+        let again = self.activity.each_alone.is_none().then_some(&main);
+        let order = others.into_iter().flat_map(|other| [other].into_iter().chain(again.cloned()));
         for (name, sequence) in [main.clone()].into_iter().chain(order).take(EPISODES_MAX) {
             // The first episode may only be the rehearsal.
             if time >= stage.workload.clients.time_limit && episodes.planned.len() >= 2 {
@@ -276,6 +279,15 @@ impl Theme {
     /// The names and the faults of all episodes that this cluster can have.
     fn episodes(self, stage: &Stage<'_>) -> Option<Vec<(String, Sequence)>> {
         let activity = self.activity;
+        if let Some(faults) = activity.each_alone {
+            let episode = |fault: FaultSchedule| {
+                (
+                    format!("{}: {}", self.name(), fault.kind.name),
+                    turn(vec![fault], WaitFor::Health),
+                )
+            };
+            return Some(faults(stage).into_iter().map(episode).collect());
+        }
         let forcing = (activity.force)(stage)?;
         let needs_writes = forcing.iter().any(|fault| {
             *fault.kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && fault.duration > STEP_TIME_MAX

@@ -43,6 +43,7 @@ const BASE: Activity = Activity {
     settings: |_| &[],
     strained: 4,
     force: |_| Some(Vec::new()),
+    each_alone: None,
     beside: None,
     phase: Phase::AnyTime,
     disturbances: ANY,
@@ -88,7 +89,14 @@ pub(super) const CONTENTION: Activity = Activity {
 };
 
 /// In the order in which they take turns.
-pub(super) static ACTIVITIES: [Activity; 18] = [
+pub(super) static ACTIVITIES: [Activity; 19] = [
+    Activity {
+        name: "own faults",
+        loads: &[Steady, Contended],
+        each_alone: Some(own_faults),
+        disturbances: &[],
+        ..BASE
+    },
     Activity {
         name: "catch-up by log",
         strained: 0,
@@ -257,6 +265,16 @@ pub(super) static ACTIVITIES: [Activity; 18] = [
         ..BASE
     },
 ];
+
+/// The faults that the workload defines, each long enough for the store to notice.
+fn own_faults(stage: &Stage<'_>) -> Vec<FaultSchedule> {
+    let fault = |kind: &&'static FaultKind| {
+        let leader = kind.targets.contains(&Leader).then_some(Leader);
+        let targets: Vec<_> = kind.usual.iter().copied().chain(leader).collect();
+        Some(stage.outlasting(stage.fault(kind, &targets, (300, 1))?))
+    };
+    stage.real.own_faults().iter().filter_map(fault).collect()
+}
 
 /// `None` unless the other nodes can go on.
 fn on_follower(
