@@ -102,6 +102,32 @@ step_own_stores() {
     run_tests week 'binary(=live)' --no-capture | record_trend
 }
 
+# The examples that replace a Jepsen suite. Each object of Hazelcast 3.8.3 has three runs to show its published anomaly.
+step_suites() {
+    local program=$PWD/$quorate store=$PWD/target/ci/suites pair object
+    step_packages
+    step_build
+    apt_install golang-github-canonical-go-dqlite-dev libdqlite-dev libraft-dev libsqlite3-dev libuv1-dev
+    rm -rf "$store"
+    cd examples/hazelcast
+    retry sh build.sh
+    for pair in register:lost- set:lost-write mutex:contradiction id-generator:duplicate-id queue:lost-element; do
+        for _ in 1 2 3; do
+            "$program" run hazelcast-3.toml --object "${pair%:*}" --store "$store" | tee "$store.txt" || true
+            if grep -q '^✗ BUG' "$store.txt" && grep -q -- "${pair#*:}" "$store.txt"; then continue 2; fi
+        done
+        fail "Hazelcast 3.8.3 has not shown $pair"
+    done
+    for object in register counter fenced-mutex id-generator; do
+        "$program" run hazelcast-5.toml --object "$object" --store "$store"
+    done
+    cd ../dqlite
+    sh build.sh
+    for object in list bank set; do
+        "$program" run dqlite.toml --object "$object" --nemesis partition,pause --store "$store"
+    done
+}
+
 # The CPU time of the clients, beside each database's own tool.
 step_clients() {
     step_packages

@@ -10,6 +10,8 @@ use quorate_harness::support::wording::list;
 use super::file::{Field, File, Place};
 use super::resolve::{Kind, NodeTraits, one_of};
 use super::{Clients, WorkloadError};
+use crate::databases::live::RealCluster;
+use crate::databases::own::functions::CAS;
 
 /// The name of an object, which may have been given as that of a workload of Jepsen.
 pub(super) fn usual_name(name: &str) -> &str {
@@ -138,7 +140,15 @@ pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mi
     // Objects with a single function have no reads.
     let has_reads = functions.len() > 1;
     let Some(Field { value: said, place }) = file.get::<Weights>("clients.mix")? else {
-        return Ok(default_mix(object));
+        // A file that names its objects gets all that it offers. Earlier files keep their runs.
+        let is_offered = |real: &RealCluster| {
+            real.spec.stated(object) == Some(Condition::Linearizable)
+                && real.spec.clients.offers(CAS)
+        };
+        let compares = object == Object::Register
+            && !file.has("runbook")
+            && traits.real.as_ref().is_some_and(is_offered);
+        return Ok(if compares { Mix { read: 2, write: 1, cas: 1 } } else { default_mix(object) });
     };
     let wrong = |problem: String| Err(file.source.error(&place, "clients.mix", problem));
     if let Some((name, weight)) =
