@@ -94,7 +94,7 @@ class Store:
             case "add" | "increment" | "enqueue" | "insert_row" | "write":
                 # A queue has only lost an element if later ones arrive.
                 is_lost = self.slips() and (name != "enqueue" or self.count < 10 * SPARED)
-                elements.extend([] if is_lost else [fields.get("value", fields.get("row"))])
+                elements.extend([] if is_lost else [fields["row" if name == "insert_row" else "value"]])
                 return None
             case "send":
                 if self.slips() and elements:
