@@ -129,9 +129,10 @@ impl ExplainArgs {
     pub(super) fn described(&self) -> Option<(Options, Question)> {
         let is_offline = self.connect.is_none() && self.location.option().is_none();
         let subject = is_offline.then(|| self.subject(true))?.ok()?;
-        let question =
-            self.questions.requirements.question(&subject.deployment().ok()?, subject.question);
-        Some((subject.options?, question.ok()?))
+        let deployment = subject.deployment().ok()?;
+        let question = self.questions.requirements.question(&deployment, subject.question).ok()?;
+        deployment.survey(&question).ok()?;
+        Some((subject.options?, question))
     }
 
     /// The first given option that requires quorums.

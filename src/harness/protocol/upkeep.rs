@@ -3,7 +3,8 @@
 
 use super::setting::{Cluster, words};
 use super::{
-    Configuration, Contact, Protocol, Record, RecordId, Retries, Stored, TOMBSTONE, Value,
+    Configuration, Contact, NodeSet, Protocol, Record, RecordId, Retries, Ring, Stored, TOMBSTONE,
+    Value,
 };
 use crate::support::time::{Nanos, SECOND, parse_duration};
 
@@ -30,6 +31,54 @@ words! {
         DataCentre = "data-centre",
         /// It starts empty.
         Nowhere = "nowhere",
+    }
+}
+
+/// Where the steps of an operator get the keys that a node lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Transfers {
+    pub replace: Replacement,
+    /// `None` if the vendor's rule is unknown.
+    pub remove_dead: Option<Replacement>,
+    pub rebuild: Option<Replacement>,
+    /// Whether nodes drop the keys that a joining node has taken over, before any node leaves.
+    pub cleans_up: bool,
+}
+
+impl Upkeep {
+    /// The rules of Cassandra, of Scylla with its repair-based node operations, and of Riak. The rule for a replacement tells them apart.
+    pub fn transfers(self) -> Transfers {
+        use Replacement::{DataCentre, Nowhere, OnePeer};
+        let (remove_dead, rebuild, cleans_up) = match self.replacement {
+            OnePeer => (Some(OnePeer), Some(OnePeer), false),
+            DataCentre => (Some(DataCentre), Some(DataCentre), true),
+            Nowhere => (None, None, false),
+        };
+        Transfers { replace: self.replacement, remove_dead, rebuild, cleans_up }
+    }
+}
+
+impl Replacement {
+    /// The groups among `peers` of which a node in the data centre `home` asks one, and gets the latest version in that group.
+    pub(crate) fn sources(
+        rule: Option<Self>,
+        ring: Ring,
+        peers: NodeSet,
+        home: NodeSet,
+    ) -> Vec<NodeSet> {
+        let local = peers.intersection(home);
+        match rule {
+            Some(Self::Nowhere) => Vec::new(),
+            Some(Self::DataCentre) if !local.is_empty() => vec![local],
+            Some(Self::DataCentre) => ring
+                .centres()
+                .map(|(nodes, _)| nodes.intersection(peers))
+                .filter(|nodes| !nodes.is_empty())
+                .collect(),
+            Some(Self::OnePeer) | None => {
+                peers.iter().map(|node| NodeSet::from_iter([node])).collect()
+            }
+        }
     }
 }
 

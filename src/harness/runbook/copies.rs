@@ -55,6 +55,17 @@ impl Copies {
         }
     }
 
+    /// Each target gets the latest data in one group of sources, which may be the worst one.
+    pub(super) fn fetch(&mut self, groups: &[NodeSet], targets: NodeSet) {
+        let mut lacking =
+            groups.iter().filter(|group| self.holders.intersection(**group).is_empty());
+        if !groups.is_empty() && lacking.clone().next().is_none() {
+            self.give(targets);
+        } else if lacking.any(|group| !self.stale.intersection(*group).is_empty()) {
+            self.stale = self.stale.union(targets.difference(self.holders));
+        }
+    }
+
     /// Each target gets the latest data of all sources.
     pub(super) fn merge(&mut self, sources: NodeSet, targets: NodeSet) {
         if self.holders.intersection(sources).is_empty() {

@@ -3,6 +3,7 @@
 
 pub mod analysis;
 mod copies;
+mod nodetool;
 mod outage;
 mod parse;
 mod state;
@@ -15,7 +16,7 @@ use crate::protocol::{CENTRES_MAX, ClientGroup, Key, NodeId, NodeSet, Ring};
 use crate::support::time::{Nanos, SECOND};
 
 pub use outage::Outage;
-pub use parse::{Names, last_added_node};
+pub use parse::{Names, begins_with_factor, last_added_node};
 pub use state::State;
 
 /// The sets of nodes are enumerated.
@@ -135,6 +136,29 @@ impl Runbook {
             step.state.groups() != [ClientGroup::default()]
                 || step.state.ring.factors != self.ring.factors
         })
+    }
+
+    /// Its text with Quorate's own steps instead of a vendor's commands, as it is stored with a run.
+    pub fn in_own_words(&self) -> String {
+        let own = |line: &str| {
+            let step = words::of_vendor(line.split('#').next().unwrap_or_default());
+            step.and_then(Result::ok).unwrap_or_else(|| line.to_owned())
+        };
+        self.text.split('\n').map(own).collect::<Vec<_>>().join("\n")
+    }
+
+    /// The waits between two repairs that are further apart than this. No regular repair can be assumed during them.
+    pub fn unrepaired_waits(&self, grace: Nanos) -> Vec<&Step> {
+        let is_repair =
+            |step: &Step| step.faults().iter().any(|fault| *fault.kind == FaultKind::REPAIR);
+        let mut between: Vec<&[Step]> = self.steps.split(is_repair).skip(1).collect();
+        between.pop();
+        between.retain(|steps| steps.iter().map(|step| step.duration).sum::<Nanos>() > grace);
+        between
+            .into_iter()
+            .flatten()
+            .filter(|step| step.work == Work::Wait && !step.is_implied)
+            .collect()
     }
 
     pub fn faults(&self) -> impl Iterator<Item = &Fault> {

@@ -65,14 +65,27 @@ fn unit(word: &str) -> Option<&'static str> {
         .map(|(symbol, _)| *symbol)
 }
 
+fn split(text: &str) -> impl Iterator<Item = &str> {
+    let all =
+        text.trim_end_matches('.').split(|letter: char| letter.is_whitespace() || letter == ',');
+    all.filter(|word| !word.is_empty()).skip_while(|word| is_marker(word))
+}
+
+/// The step that a command of the vendor stands for; `None` if the text is no such command.
+pub(super) fn of_vendor(text: &str) -> Option<Result<String, String>> {
+    let text = text.to_lowercase();
+    match &split(&text).collect::<Vec<_>>()[..] {
+        ["nodetool", rest @ ..] => Some(super::nodetool::step(rest)),
+        _ => None,
+    }
+}
+
 /// The words of a step, in lower case. A duration is one word.
 pub(super) fn of(text: &str) -> Vec<String> {
-    let text =
-        text.to_lowercase().replace("center", "centre").replace("datacentre ", "data centre ");
-    let typed = text.trim_end_matches('.').split(|it: char| it.is_whitespace() || it == ',');
-    let typed = typed.filter(|word| !word.is_empty());
+    let text = of_vendor(text).and_then(Result::ok).unwrap_or_else(|| text.to_lowercase());
+    let text = text.replace("center", "centre").replace("datacentre ", "data centre ");
     let mut words: Vec<String> = Vec::new();
-    for word in typed.skip_while(|word| is_marker(word) || *word == "nodetool") {
+    for word in split(&text) {
         let (number, rest) = word.split_at(word.find(char::is_alphabetic).unwrap_or(word.len()));
         match (words.last_mut(), unit(rest)) {
             (_, Some(symbol)) if !number.is_empty() => words.push(format!("{number}{symbol}")),
@@ -118,7 +131,7 @@ mod tests {
             let (phrase, usual) = *PHRASES.choose(rng).unwrap();
             let (symbol, names) = *UNITS.choose(rng).unwrap();
             let mut pick = |all: &[&'static str]| *all.choose(rng).unwrap();
-            let marker = pick(&["", "1. ", "12) ", "(3) ", "- ", "* ", "Step 4: ", "nodetool "]);
+            let marker = pick(&["", "1. ", "12) ", "(3) ", "- ", "* ", "Step 4: "]);
             let time = ["5", pick(&["", " "]), pick(names), pick(&["", "s"])].concat();
             let text = format!("{marker}{phrase} n2 {time}{}", pick(&["", "."]));
             let text = text.replace(' ', pick(&[" ", "  ", "\t", "\u{a0}"]));

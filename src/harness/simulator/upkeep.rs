@@ -19,6 +19,15 @@ enum Source {
     All(NodeSet),
 }
 
+impl Source {
+    fn by(rule: Option<Replacement>, ring: Ring, peers: NodeSet, home: NodeSet) -> Self {
+        match Replacement::sources(rule, ring, peers, home).first() {
+            Some(group) if rule == Some(Replacement::DataCentre) => Self::All(*group),
+            _ => Self::OneOf(peers),
+        }
+    }
+}
+
 impl Simulation {
     /// Applies an event. False if that changed nothing.
     pub(super) fn undergo(&mut self, event: StoreEvent) -> bool {
@@ -45,8 +54,11 @@ impl Simulation {
             StoreEvent::RemoveDead(node) => {
                 let next = Ring { members: self.ring.members.without(node), ..self.ring };
                 let dead = NodeSet::from_iter([node]);
+                let rule = self.config.upkeep().transfers().remove_dead;
+                self.clean_up_before_removal();
                 self.stream(|ring, key| {
-                    (ring.moves(next, key).0, Source::OneOf(ring.replicas(key).difference(dead)))
+                    let peers = ring.replicas(key).difference(dead);
+                    (ring.moves(next, key).0, Source::by(rule, ring, peers, ring.centre_of(node)))
                 });
                 self.set_ring(next);
                 self.lose_disk(node);
@@ -57,22 +69,34 @@ impl Simulation {
                 self.set_ring(Ring { members, ..self.ring });
                 self.start(node);
             }
-            StoreEvent::Cleanup(nodes) => {
-                for key in self.copies().into_keys() {
-                    for node in nodes.difference(self.ring.replicas(key)).iter() {
-                        self.host(node).overwrite(key, Stored::default());
-                    }
-                }
+            StoreEvent::Cleanup(nodes) => self.clean_up(nodes),
+            StoreEvent::Rebuild(nodes) => {
+                let rule = self.config.upkeep().transfers().rebuild;
+                self.stream(|ring, key| {
+                    let peers = ring.sources_of_rebuild(nodes, key);
+                    (
+                        ring.replicas(key).intersection(nodes),
+                        Source::by(rule, ring, peers, NodeSet::EMPTY),
+                    )
+                });
             }
-            StoreEvent::Rebuild(nodes) => self.stream(|ring, key| {
-                (
-                    ring.replicas(key).intersection(nodes),
-                    Source::OneOf(ring.sources_of_rebuild(nodes, key)),
-                )
-            }),
             StoreEvent::SetFactors(factors) => self.set_ring(self.ring.with_factors(factors)),
         }
         true
+    }
+
+    fn clean_up(&mut self, nodes: NodeSet) {
+        for key in self.copies().into_keys() {
+            for node in nodes.difference(self.ring.replicas(key)).iter() {
+                self.host(node).overwrite(key, Stored::default());
+            }
+        }
+    }
+
+    fn clean_up_before_removal(&mut self) {
+        if self.config.upkeep().transfers().cleans_up {
+            self.clean_up(self.ring.members);
+        }
     }
 
     /// Purges the tombstones that have expired. False if the node is down.
@@ -99,6 +123,8 @@ impl Simulation {
         let mut members = self.ring.members.without(node);
         if is_member {
             members.insert(node);
+        } else {
+            self.clean_up_before_removal();
         }
         let next = Ring { members, ..self.ring };
         self.stream(|ring, key| match ring.moves(next, key) {

@@ -4,6 +4,7 @@
 mod damage;
 
 use quorate_harness::promise::Condition;
+use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::uses::{Bearing, Method, Omission};
 
 use super::{Answers, Asked, Question, Requirements};
@@ -128,6 +129,7 @@ fn unanswered(review: &super::Review, question: &Question, asked: &Asked<'_>) ->
             }
             if (choice.system.behaviour.rules)(&choice).is_none() {
                 all.extend(question.workload.as_deref().and_then(|run| kept_tombstones(run)));
+                all.extend(question.workload.as_deref().and_then(|run| unknown_rebuild(run)));
             }
             let simulated =
                 choice.omissions(Method::Simulation).into_iter().filter(|_| asked.needs_simulation);
@@ -152,6 +154,17 @@ fn kept_tombstones(workload: &RunSpec) -> Option<Unknown> {
     let remedy = "Quorate does not know when this store purges them, so look that up";
     is_open.then(|| {
         Unknown::opaque("tombstones are kept until the old data is repaired", remedy).stated()
+    })
+}
+
+fn unknown_rebuild(workload: &RunSpec) -> Option<Unknown> {
+    let is_open =
+        workload.runbook()?.has_rebuild() && workload.config.upkeep().transfers().rebuild.is_none();
+    is_open.then(|| {
+        Unknown::opaque(
+            "`rebuild` copies each key from a peer",
+            "Quorate knows no such rule of this store, so use `repair`",
+        )
     })
 }
 
@@ -211,7 +224,11 @@ impl Deployment {
             });
         let mut open = deciding(&blocking);
         let mut left = COMBINATIONS_MAX;
-        if open.is_empty() && blocking.len() > 1 && !trial.all_pass(self, &blocking, &mut left) {
+        // Many files may leave the same settings open.
+        let mut seen = SortedSet::new();
+        let mut distinct = blocking.clone();
+        distinct.retain(|one| !matches!(&one.otherwise, Otherwise::Set(settings) if !seen.insert(settings.clone())));
+        if open.is_empty() && distinct.len() > 1 && !trial.all_pass(self, &distinct, &mut left) {
             open = blocking;
         }
         let outcome =

@@ -3,8 +3,8 @@
 use quorate_harness::promise::Condition;
 use quorate_harness::support::sort::StableSort as _;
 
-use super::{Asked, Options, Outcome, Question, Requirements};
-use crate::cluster::{Deployment, Otherwise, Replication, Unknown};
+use super::{Asked, Options, Outcome, Question, Requirements, Weakness};
+use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
 use crate::databases::settings::{DatabaseSettings, System, Value};
 use crate::topology::Domain;
 
@@ -12,6 +12,8 @@ use crate::topology::Domain;
 const EFFORT_MAX: usize = 600;
 /// Riak has tens of thousands of combinations of settings.
 const NEAREST: usize = 400;
+/// So many of the nearest settings that strengthen a guarantee are compared by their cost.
+const REMEDIES_MAX: usize = 8;
 /// A whole gate takes about as long as so many answers.
 const COST_OF_GATE: usize = 4;
 
@@ -182,9 +184,9 @@ impl Search<'_> {
     /// Options with which the gate passes. Unless a guarantee is required, no setting among them weakens the present one.
     pub fn propose(self) -> Option<Proposal> {
         let (system, hazards) = (System::named(&self.deployment.system)?, self.question.hazards);
+        let has_home = self.deployment.clients_in(self.question).is_some();
         let of_restart = Requirements::new(None, false, 1, Vec::new());
         let required = self.asked.requirements.unwrap_or(&of_restart);
-        let condition = |it: &DatabaseSettings<'_>| it.promise(hazards).map(|it| it.condition);
         for shape in self.shapes(system, required) {
             let (base, mut effort) = (Proposal { shape, ..Proposal::default() }, EFFORT_MAX);
             let cost = self.deployment.topology.nodes.len() * self.deployment.datasets.len();
@@ -198,19 +200,30 @@ impl Search<'_> {
                 .or(review.groups.first())?;
             let dataset = *deployment.datasets_of(worst).first()?;
             let own = worst.answer.guarantee.config.choice().ok()?;
+            let condition = |choice: &DatabaseSettings<'_>| {
+                let promise = if has_home {
+                    deployment.guarantee(choice, self.question).ok().map(|at_home| at_home.promise)
+                } else {
+                    choice.promise(hazards)
+                };
+                promise.map(|promise| promise.condition)
+            };
             let least = required.condition.or(condition(&own)).unwrap_or(Condition::NoGuarantee);
             let strong = own
                 .nearest_first()
                 .into_iter()
                 .filter(|it| condition(it).is_some_and(|it| it.implies(least)));
             // Settings that stop at the first failure come last, even if no failure must be survived.
-            let (robust, fragile): (Vec<_>, Vec<_>) =
+            let (mut robust, fragile): (Vec<_>, Vec<_>) =
                 strong.take(EFFORT_MAX / cost.max(1)).partition(|choice| {
                     required.failures > 0
                         || choice
                             .survived()
                             .is_none_or(|survived| survived.reads.min(survived.writes) > 0)
                 });
+            if has_home {
+                deployment.sort_by_cost(&mut robust, (dataset, &own), self.question);
+            }
             for choice in robust.into_iter().chain(fragile) {
                 let Some(left) = effort.checked_sub(cost) else { break };
                 effort = left;
@@ -228,6 +241,63 @@ impl Search<'_> {
             }
         }
         None
+    }
+}
+
+impl Deployment {
+    /// Puts those settings first that need the fewest changes, and among them those with the fewest weaknesses.
+    fn sort_by_cost(
+        &self,
+        all: &mut [DatabaseSettings<'_>],
+        (dataset, own): (&Dataset, &DatabaseSettings<'_>),
+        question: &Question,
+    ) {
+        all.sort_by_cached_key(|choice| {
+            let stops = |answer| {
+                Weakness::all_of(&answer)
+                    .iter()
+                    .filter(|weakness| weakness.severity.stops())
+                    .count()
+            };
+            (
+                choice.changes_from(own).len(),
+                self.answer(dataset, choice, question).map_or(usize::MAX, stops),
+            )
+        });
+    }
+
+    /// The cheapest change of levels that gives the clients in their one data centre more than they have; `None` if there is none.
+    pub(super) fn remedy_at_home(
+        &self,
+        dataset: &Dataset,
+        own: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Option<String> {
+        let home = self.clients_in(question)?;
+        let condition = |choice: &DatabaseSettings<'_>| {
+            Some(self.guarantee(choice, question).ok()?.promise.condition)
+        };
+        let now = condition(own)?;
+        let is_stronger = |choice: &DatabaseSettings<'_>| {
+            condition(choice).is_some_and(|then| then != now && then.implies(now))
+        };
+        let mut stronger: Vec<_> =
+            own.nearest_first().into_iter().filter(is_stronger).take(REMEDIES_MAX).collect();
+        self.sort_by_cost(&mut stronger, (dataset, own), question);
+        let best = stronger.first()?;
+        let changes = own
+            .system
+            .settings
+            .iter()
+            .zip(best.values.iter().zip(&own.values))
+            .filter(|(_, (new, old))| new != old);
+        let changes: Vec<String> =
+            changes.map(|(setting, (new, _))| setting.change(*new)).collect();
+        Some(format!(
+            "{} gives {} to the clients in {home}",
+            changes.join(" "),
+            condition(best)?.name()
+        ))
     }
 }
 

@@ -104,6 +104,13 @@ impl Reviewer {
             };
             if !has_own_remedy {
                 guarantee.promise.remedy = remedies.to_string();
+            } else if self.has_remedies
+                && !question.has_runbook()
+                && deployment.clients_in(question).is_some()
+                && choice.spans_data_centres()
+            {
+                guarantee.promise.remedy =
+                    deployment.remedy_at_home(dataset, &choice, question).unwrap_or_default();
             }
             self.known.insert(title.clone(), (guarantee, remedies));
         }

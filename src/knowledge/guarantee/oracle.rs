@@ -78,6 +78,8 @@ struct Search<'a> {
     /// For each version, the time of its delete, if it is a tombstone.
     deleted_at: Vec<Option<Nanos>>,
     rebuilt: NodeSet,
+    /// The nodes that Scylla has marked for a cleanup.
+    dirty: NodeSet,
     worlds: FxHashSet<World>,
     is_unsafe: bool,
 }
@@ -199,6 +201,7 @@ impl Search<'_> {
     fn undergo(&mut self, change: &Change, next: Ring) {
         let (ring, only) = (self.state.ring, |node: NodeId| NodeSet::from_iter([node]));
         let (old, new) = (ring.replicas(self.key), next.replicas(self.key));
+        let is_scylla = self.rules.replacement == Replacement::DataCentre;
         match *change {
             Change::Kill { ref nodes, .. } if self.is_periodic => {
                 let node = nodes[0];
@@ -213,16 +216,30 @@ impl Search<'_> {
             Change::RemoveMembers(_)
             | Change::Event(StoreEvent::Leave(_) | StoreEvent::RemoveDead(_)) => {
                 let is_dead = matches!(change, Change::Event(StoreEvent::RemoveDead(_)));
-                self.copy_from_one(
-                    if is_dead { old.intersection(new) } else { old.difference(new) },
-                    new.difference(old),
-                );
-                let gone = ring.members.difference(next.members);
+                let (gone, gaining) = (ring.members.difference(next.members), new.difference(old));
+                if is_scylla {
+                    let dirty = std::mem::take(&mut self.dirty).intersection(self.state.up());
+                    self.erase(dirty.difference(old));
+                }
+                let home = gone
+                    .iter()
+                    .map(|node| ring.centre_of(node))
+                    .fold(NodeSet::EMPTY, NodeSet::union);
+                let local = old.intersection(new).intersection(home);
+                if is_dead && is_scylla && !local.is_empty() {
+                    self.each(|world| [world.streamed(gaining, world.latest(local))]);
+                } else {
+                    self.copy_from_one(
+                        if is_dead { old.intersection(new) } else { old.difference(new) },
+                        gaining,
+                    );
+                }
                 self.erase(gone);
                 self.rebuilt = self.rebuilt.difference(gone);
             }
             Change::AddMembers(_) | Change::Event(StoreEvent::Join { has_data: true, .. }) => {
                 self.copy_from_one(old.difference(new), new.difference(old));
+                self.dirty = self.dirty.union(ring.members);
             }
             Change::Event(StoreEvent::LoseDisk(node, how)) => {
                 self.erase(only(node));
@@ -264,23 +281,28 @@ impl Search<'_> {
                     .map(|node| ring.centre_of(node))
                     .fold(NodeSet::EMPTY, NodeSet::union);
                 let remote = Some(old.difference(centre)).filter(|it| !it.is_empty());
-                self.copy_from_one(
-                    remote.unwrap_or(old.difference(nodes)),
-                    old.intersection(nodes).difference(self.rebuilt),
-                );
+                let (sources, targets) =
+                    (remote.unwrap_or(old.difference(nodes)), old.intersection(nodes));
+                if is_scylla {
+                    // With two data centres, all sources are in one.
+                    self.each(|world| [world.streamed(targets, world.latest(sources))]);
+                } else {
+                    self.copy_from_one(sources, targets.difference(self.rebuilt));
+                }
                 self.rebuilt = self.rebuilt.union(nodes);
             }
             _ => {}
         }
     }
 
-    fn take(&mut self, step: &Step) {
+    /// Without `has_repairs`, the runbook says that no regular repair happens during the step.
+    fn take(&mut self, step: &Step, has_repairs: bool) {
         self.operate(step);
         if step.work == Work::Wait && step.duration > 0 {
             // A delete of the application, which its regular repairs bring to all replicas that are there.
             let there = self.state.ring.replicas(self.key).intersection(self.state.connected());
             let mut sets = self.quorums(&step.clients(&self.state), true, false);
-            sets.retain(|set| *set == u64::from(there));
+            sets.retain(|set| !has_repairs || *set == u64::from(there));
             self.write(&sets, true);
             self.now += step.duration;
             self.each(|world| [World { synced: world.data, ..world }]);
@@ -319,14 +341,24 @@ fn is_unsafe(workload: &RunSpec, runbook: &Runbook, levels: [&str; 2], is_period
             purged_before: 0,
             deleted_at: vec![None; 2],
             rebuilt: NodeSet::EMPTY,
+            dirty: NodeSet::EMPTY,
             worlds: [first].into_iter().collect(),
             is_unsafe: false,
         };
         search.write(&search.quorums(&look.clients(&state), true, false), false);
         search.each(|world| [World { synced: world.data, ..world }]);
-        for step in steps {
+        for (place, step) in steps.iter().enumerate() {
+            let is_repair = |step: &Step| step.text.starts_with("repair");
+            let last = steps[..place].iter().rposition(is_repair);
+            let next = steps[place..].iter().position(is_repair);
+            let gap = last.zip(next).map(|(last, next)| {
+                steps[last..place + next].iter().map(|step| step.duration).sum::<Nanos>()
+            });
             if !search.is_unsafe {
-                search.take(step);
+                search.take(
+                    step,
+                    gap.zip(search.rules.grace).is_none_or(|(gap, grace)| gap <= grace),
+                );
             }
         }
         search.read(&search.quorums(&look.clients(&search.state), false, false));
@@ -335,7 +367,7 @@ fn is_unsafe(workload: &RunSpec, runbook: &Runbook, levels: [&str; 2], is_period
 }
 
 const STEPS: &str = "write; write; delete; read; read; read at ALL; repair; repair; repair; repair; repair; wait 1m; wait 2h; wait 6d; \
-    wait 6d; isolate A; heal; heal; heal; kill A; stop A; start A; start A; start A; start A; replace A; empty-restart A; back-up A; \
+    wait 6d; wait 30d; isolate A; heal; heal; heal; kill A; stop A; start A; start A; start A; start A; replace A; empty-restart A; back-up A; \
     restore A; restore A; cleanup; repair while serving; repair while serving at ALL; stop A while serving; clients retries lower; \
     clients retries same; clients at QUORUM; clients write ALL; clients batch write ONE; remove-member A; remove-dead A; add-member A; \
     add-member A; add-member A without data";
@@ -353,6 +385,8 @@ fn draw(
         ("rf = 3", ["QUORUM"; 2], "wait 1m"),
         ("rf = 3\nnodes = 4", ["QUORUM"; 2], "wait 1m"),
         ("rf = 3\nnodes = 5", ["QUORUM"; 2], "wait 1m"),
+        ("rf = 4\nnodes = 4", ["QUORUM"; 2], "replication-factor 2"),
+        ("rf = 2\nnodes = 4", ["QUORUM"; 2], "replication-factor 4"),
         ("rf = 3\nnodes = 4", ["ONE", "ALL"], "wait 1m"),
         ("rf = 3\nnodes = 4", ["ALL", "ONE"], "wait 1m"),
         ("rf = \"eu=3,us=2\"", ["LOCAL_QUORUM"; 2], "clients in eu"),
@@ -373,6 +407,8 @@ fn draw(
             .expect("it is valid")
     };
     let mut workload = parsed.entry(text).or_insert_with_key(parse).clone();
+    let factor = workload.runbook().expect("it has one").start().0.ring.replication_factor;
+    assert!(size.contains("eu") || size.starts_with(&format!("rf = {factor}")), "{size}: {first}");
     let own = if size.contains("eu") { IN_TWO_CENTRES } else { IN_ONE_CENTRE };
     let steps: Vec<&str> = STEPS.split("; ").chain(own.split("; ")).collect();
     let mut left = rng.random_range(4..=12);

@@ -66,6 +66,7 @@ impl Question {
         let start = self.workload.as_ref().and_then(|workload| workload.start_in_words());
         let clauses = start
             .into_iter()
+            .chain(self.workload.as_ref().and_then(|workload| workload.end_in_words()))
             .chain(self.omissions().iter().map(|omission| format!("in this answer, {omission}")))
             .collect::<Vec<_>>();
         clauses

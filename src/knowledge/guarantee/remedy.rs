@@ -5,6 +5,8 @@ use quorate_harness::promise::Condition;
 use quorate_harness::runbook::analysis::{Blame, Breach, Found, Harm};
 use quorate_harness::runbook::{Runbook, Step};
 use quorate_harness::support::sorted::SortedMap;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::support::wording::counted;
 
 use super::events::Events;
 
@@ -12,6 +14,9 @@ use super::events::Events;
 const CHANGES_MAX: usize = 4;
 /// At so many steps after the cause of a breach, a repair is tried.
 const PLACES_MAX: usize = 6;
+
+/// At most so many repairs are put into one wait.
+const REPAIRS_MAX: Nanos = 1000;
 
 const NONE_FOUND: &str =
     "none was found; a few repairs, cleanups or other levels do not make these steps safe";
@@ -109,6 +114,11 @@ impl Events<'_> {
             "sync before acknowledging (commitlog_sync=batch)"
         };
         let synced = Self { unsynced_for: 0, ..self };
+        if let Some(period) = self.period_of_repairs(original) {
+            return format!(
+                "repair at least every {period}, so that each delete reaches all replicas before its tombstones expire"
+            );
+        }
         match self.search(original) {
             // Nobody can plan a crash.
             Some(edits) if synced.find(original, Condition::Linearizable).is_none() => {
@@ -121,6 +131,38 @@ impl Events<'_> {
                 None => NONE_FOUND.to_owned(),
             },
         }
+    }
+
+    /// How often to repair during the waits of a runbook whose repairs are too far apart; `None` unless that makes it safe.
+    fn period_of_repairs(self, original: &Runbook) -> Option<String> {
+        const UNITS: [(Nanos, &str); 4] =
+            [(86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second")];
+        let grace = self.config.upkeep().grace?;
+        let waits = original.unrepaired_waits(grace);
+        // A repair takes time, too.
+        let (unit, name) = UNITS
+            .into_iter()
+            .map(|(seconds, name)| (seconds * SECOND, name))
+            .find(|(unit, _)| 2 * unit < grace)?;
+        let period = grace * 7 / 10 / unit * unit;
+        let mut edits = Edits::default();
+        for step in waits.iter().filter(|step| !step.serves && step.duration / period < REPAIRS_MAX)
+        {
+            let wait = |time: Nanos| format!("wait {}ms", time / MILLISECOND);
+            let rounds =
+                (0..step.duration / period).flat_map(|_| [wait(period), "repair".to_owned()]);
+            let edit = Edit {
+                before: rounds.collect(),
+                instead: Some(wait(step.duration % period)),
+                after: vec!["repair".to_owned()],
+            };
+            edits.0.insert(step.line, edit);
+        }
+        let has_long_wait = waits.iter().any(|step| step.duration > grace);
+        let draft = has_long_wait.then(|| self.draft(original, edits))??;
+        self.find(&draft.runbook, Condition::Linearizable)
+            .is_none()
+            .then(|| counted(period / unit, name))
     }
 
     fn in_words(self, original: &Runbook, edits: &Edits) -> String {
@@ -190,10 +232,12 @@ impl Events<'_> {
             Breach::Overlap(blame) | Breach::LastCopy(blame) => match blame.harm {
                 Harm::Crash => self.without_kills(cause).iter().map(|text| instead(text)).collect(),
                 Harm::JoinedEmpty => vec![instead(&format!("add-member {node}"))],
-                Harm::Clients if cause.text.contains("lower") => {
-                    vec![Edit::new(&[], Some(&cause.text.replace("lower", "same")), &[])]
-                }
-                Harm::Clients => Vec::new(),
+                // Another rule for retries only helps if the step has one, which the analysis of the changed step shows.
+                Harm::Clients => vec![Edit::new(
+                    &[],
+                    Some(&cause.text.to_lowercase().replace("lower", "same")),
+                    &[],
+                )],
                 _ => vec![Edit::new(&[&format!("stop {node}"), "repair"], None, &[])],
             },
             Breach::Tombstones(_) => Vec::new(),

@@ -1,20 +1,50 @@
-//! The lines of scripts and source files that show a weak level or a dataset. No language is parsed, so each is an unknown.
+//! What scripts and source files show of clients: their drivers, their levels and their datasets. No language is parsed, so each is
+//! an unknown.
 
+use super::Manifests;
 use super::repository::{extension, file_name};
 use super::tree::Tree;
 use crate::cluster::{Otherwise, Unknown};
 
+/// The endings of files that are no programs. Other readers have the configuration among them. Any other text file is searched.
+const NO_PROGRAMS: &str = "md markdown rst adoc txt out log csv tsv svg png jpg jpeg gif ico webp pdf zip gz tgz jar war class so a o bin woff woff2 \
+    ttf map lock sum mod json jsonl edn toml xml yml yaml properties conf cfg config ini env tf tfvars cql sql html css patch diff";
+
+pub(crate) type Settings = Vec<(&'static str, &'static str)>;
+
+/// A driver that reads none of the files which Quorate understands.
+#[derive(Debug)]
+pub(crate) struct Driver {
+    pub(crate) name: &'static str,
+    /// How a line begins to use it, in the form of [`compact`].
+    pub(crate) imports: &'static [&'static str],
+    /// The settings that a file with this text, in the same form, may have without showing them.
+    pub(crate) unseen: fn(&str) -> Option<Settings>,
+}
+
+/// A line that a database cares about.
+#[derive(Debug, Clone)]
+pub(crate) struct Line {
+    /// Those of the database.
+    pub(crate) words: &'static [&'static str],
+    pub(crate) line: Tree,
+    /// What it leaves open if it imports a driver.
+    pub(crate) of_driver: Option<Unknown>,
+}
+
 pub(crate) fn is_code(path: &str) -> bool {
-    const EXTENSIONS: [&str; 14] = [
-        "java", "kt", "scala", "groovy", "clj", "go", "py", "js", "ts", "cs", "rb", "rs", "php",
-        "sh",
-    ];
     let name = file_name(path);
+    let stem = name.split('.').next().unwrap_or_default();
+    // Maven's integration tests have names such as `OrdersIT`.
+    let is_integration_test = stem
+        .strip_suffix("IT")
+        .is_some_and(|start| start.ends_with(|letter: char| letter.is_ascii_lowercase()));
     let is_test = name.starts_with("test_")
-        || ["_test.", ".test.", ".spec.", "Test.", "Tests.", "IT."]
-            .iter()
-            .any(|it| name.contains(it));
-    (EXTENSIONS.contains(&extension(path)) || name == "Makefile") && !is_test
+        || is_integration_test
+        || ["_test.", ".test.", ".spec.", "Test.", "Tests."].iter().any(|part| name.contains(part));
+    !is_test
+        && !stem.is_empty()
+        && !NO_PROGRAMS.split(' ').any(|ending| ending.eq_ignore_ascii_case(extension(path)))
 }
 
 /// A line in lower case, with only its letters, digits and dots. Most drivers of a database then write a level alike.
@@ -25,29 +55,70 @@ pub(crate) fn letters(line: &str) -> String {
         .to_ascii_lowercase()
 }
 
-/// The lines of a file that some database cares about, each with its words.
-pub(crate) fn lines(path: &str, text: &str) -> Vec<(&'static [&'static str], Tree)> {
+/// A text in lower case, without spaces, and with only one kind of quotes.
+fn compact(text: &str) -> String {
+    let kept = text.chars().filter(|letter| *letter == '\n' || !letter.is_whitespace());
+    kept.map(|letter| if letter == '\'' { '"' } else { letter.to_ascii_lowercase() }).collect()
+}
+
+fn is_comment(line: &Tree) -> bool {
+    // Without a space, a star follows a pointer.
+    line.text() == "*"
+        || ["//", "/*", "* ", "*/", ";", "-- "].iter().any(|start| line.text().starts_with(start))
+}
+
+/// The lines of a file that some database cares about.
+pub(crate) fn lines(path: &str, text: &str) -> Vec<Line> {
     let (lower, mut all) = (text.to_ascii_lowercase(), Vec::new());
-    let is_comment = |line: &Tree| {
-        ["//", "/*", "*", ";", "import "].iter().any(|it| line.text().starts_with(it))
+    let is_named = |manifests: &&Manifests| {
+        manifests.words.iter().chain(manifests.driver_words).any(|word| lower.contains(word))
     };
-    for manifests in
-        super::all().filter(|it| it.words.iter().chain(it.drivers).any(|word| lower.contains(word)))
-    {
-        let file = Tree::of_file(path, text);
-        let found =
-            file.lines().filter(|line| !is_comment(line) && (manifests.is_in_code)(line.text()));
-        all.extend(found.map(|line| (manifests.words, line)));
+    for Manifests { words, drivers, is_in_code, .. } in super::all().filter(is_named) {
+        let lines: Vec<Tree> =
+            Tree::of_file(path, text).lines().filter(|line| !is_comment(line)).collect();
+        let found = lines.iter().filter(|line| is_in_code(line.text()));
+        all.extend(found.map(|line| Line { words, line: line.clone(), of_driver: None }));
+        let compacted: Vec<String> =
+            lines.iter().filter(|_| !drivers.is_empty()).map(|line| compact(line.text())).collect();
+        for driver in *drivers {
+            let Some(place) = compacted
+                .iter()
+                .position(|line| driver.imports.iter().any(|import| line.contains(import)))
+            else {
+                continue;
+            };
+            let of_driver = (driver.unseen)(&compacted.join("\n"))
+                .map(|settings| unseen(&lines[place], driver, settings));
+            all.extend(of_driver.map(|unknown| Line {
+                words,
+                line: lines[place].clone(),
+                of_driver: Some(unknown),
+            }));
+        }
     }
     all
 }
 
+fn unseen(line: &Tree, driver: &Driver, settings: Settings) -> Unknown {
+    let level = settings.first().map_or("", |(_, level)| level);
+    let options: Vec<String> = settings.iter().map(|(option, _)| format!("--{option}")).collect();
+    let assumed = format!(
+        "{} uses a stronger level than {level}, which {} may have there",
+        line.origin(),
+        driver.name
+    );
+    let remedy = format!(
+        "set the client's level in that file, use {}, or review it and accept this finding",
+        options.join(" and ")
+    );
+    Unknown {
+        otherwise: Otherwise::Set(settings),
+        ..line.doubt(assumed, remedy).keyed(format!("code {} driver", line.path))
+    }
+}
+
 /// The unknown for a line that may give some requests these settings.
-pub(crate) fn may_set(
-    line: &Tree,
-    what: &str,
-    settings: Vec<(&'static str, &'static str)>,
-) -> Unknown {
+pub(crate) fn may_set(line: &Tree, what: &str, settings: Settings) -> Unknown {
     let assumed = format!("the requests that matter do not use {what}, as in {}", line.origin());
     let unknown = line.doubt(assumed, "strengthen that line, or review it and accept this finding");
     Unknown {

@@ -13,6 +13,7 @@ pub(crate) mod labels;
 pub(crate) mod native;
 pub(crate) mod pods;
 pub mod process;
+mod properties;
 mod readers;
 mod render;
 pub mod repository;
@@ -78,7 +79,10 @@ pub(crate) struct Manifests {
     /// Gives a cluster the settings of its clients.
     pub(crate) add_clients: fn(&mut Deployment, &[Application]) -> Result<(), String>,
     /// The names of its drivers that lack all of `words`.
-    pub(crate) drivers: &'static [&'static str],
+    pub(crate) driver_words: &'static [&'static str],
+    pub(crate) drivers: &'static [code::Driver],
+    /// What an answer takes for granted because a server has this property of the JVM, with this value; `None` if nothing.
+    pub(crate) of_property: fn(&Tree, &str, &str) -> Option<Unknown>,
     /// Whether a line of a script or a source file shows a weak level or a dataset.
     pub(crate) is_in_code: fn(&str) -> bool,
     /// Tells a cluster what such a line leaves open.
@@ -96,7 +100,9 @@ impl Manifests {
         is_of_client: |_, _| false,
         may_weaken: |_, _| false,
         add_clients: |_, _| Ok(()),
+        driver_words: &[],
         drivers: &[],
+        of_property: |_, _, _| None,
         is_in_code: |_| false,
         add_code: |_, _| {},
     };
@@ -299,7 +305,8 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
         )
         .stated()
     });
-    let mut unknowns: Vec<Unknown> = shared.into_iter().chain(built).collect();
+    let mut unknowns: Vec<Unknown> =
+        shared.into_iter().chain(built).chain(properties::unknowns(all)).collect();
     for process in all {
         let Process { name, place, profiles, .. } = process;
         if process.pods.is_some() {
@@ -374,7 +381,7 @@ pub(crate) struct Input {
     /// Whether renderers may download charts and bases.
     pub(crate) may_fetch: bool,
     /// What [`code::lines`] has found in the folder.
-    pub(crate) code: Vec<(&'static [&'static str], Tree)>,
+    pub(crate) code: Vec<code::Line>,
 }
 
 /// Why a file or a folder is part of no cluster that is checked.
@@ -435,7 +442,7 @@ pub(crate) fn may_hold_cluster(text: &str) -> bool {
 pub(crate) fn survey(texts: BTreeMap<String, String>, mut input: Input) -> Survey {
     let mut code = std::mem::take(&mut input.code);
     let repository = Repository::new(texts, input);
-    code.retain(|(_, line)| !repository.is_of_tests(&line.path));
+    code.retain(|code::Line { line, .. }| !repository.is_of_tests(&line.path));
     let mut clusters: Vec<Cluster> = all().flat_map(|it| (it.clusters)(&repository)).collect();
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
@@ -447,7 +454,7 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, mut input: Input) -> Surve
         clusters.is_empty() && repository.unread.is_empty(),
     ));
     // A reader has understood the files that are used by now.
-    code.retain(|(_, line)| !repository.is_used(&line.path));
+    code.retain(|code::Line { line, .. }| !repository.is_used(&line.path));
     add_clients(&repository, &mut clusters, &clients, &code);
     for cluster in &mut clusters {
         heed_local_volumes(&repository, cluster);
@@ -507,7 +514,7 @@ fn add_clients(
     repository: &Repository,
     clusters: &mut [Cluster],
     clients: &[&Setting],
-    code: &[(&[&str], Tree)],
+    code: &[code::Line],
 ) {
     for manifests in all() {
         let is_own = |deployment: &Deployment| {
@@ -570,11 +577,16 @@ fn add_clients(
         }
         let real: Vec<_> = places.iter().filter(|(place, _)| !clusters[*place].is_single).collect();
         let mut seen = SortedSet::new();
-        for (_, line) in code.iter().filter(|(words, _)| *words == manifests.words) {
+        for code::Line { line, of_driver, .. } in
+            code.iter().filter(|found| found.words == manifests.words)
+        {
             for (place, _) in closest(line, real.iter().copied(), |(_, it)| it) {
                 let Ok(deployment) = &mut clusters[*place].deployment else { continue };
                 let known = deployment.knowledge.unknowns.len();
-                (manifests.add_code)(deployment, line);
+                match of_driver {
+                    Some(unknown) => deployment.knowledge.unknowns.push(unknown.clone()),
+                    None => (manifests.add_code)(deployment, line),
+                }
                 // The first such line of a file stands for the others.
                 let unknowns = &mut deployment.knowledge.unknowns;
                 if unknowns.len() > known && !seen.insert((*place, unknowns[known].key.clone())) {

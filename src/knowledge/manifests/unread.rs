@@ -439,7 +439,15 @@ fn look_alikes(repository: &Repository) -> Vec<Cluster> {
         } else {
             first.place.wrong(format!("this seems to run {word}, but it is unknown how {image} forms a cluster; {DESCRIBE_IT}"))
         };
-        let cluster = Cluster::of_processes(repository, &all, Err(why));
+        let mut cluster = Cluster::of_processes(repository, &all, Err(why));
+        // An application such as `kafka-sender` keeps no data of that database.
+        let is_server = |process: &&Process| {
+            signs::server_of_image(&process.image).or(signs::server(&process.name)).is_some() || {
+                let text = super::yaml::written(&process.place);
+                signs::OF_SERVERS.iter().any(|sign| text.contains(sign))
+            }
+        };
+        cluster.risks.retain(|_| all.iter().any(is_server));
         Cluster { name: first.name.clone(), ..cluster }
     };
     groups

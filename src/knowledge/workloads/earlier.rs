@@ -106,3 +106,18 @@ pub fn expectation(expect: Expectation, history: &History) -> Expectation {
 pub fn was_shown_by(expect: Expectation, finding: &str) -> bool {
     expect == Expectation::Anomaly(Anomaly::LostWrite) && finding == Anomaly::StaleRead.name()
 }
+
+/// The runbook in the workload at a path. Runs of 0.3.0 and earlier have ignored the word `nodetool`, and later ones store none.
+pub(crate) fn keep_steps(runbook: String, path: &Path) -> String {
+    const WORD: &str = "nodetool";
+    if !path.ends_with("workload.toml") || !path.with_file_name("history.jsonl").exists() {
+        return runbook;
+    }
+    let without = |line: &str| match line.to_ascii_lowercase().find(WORD) {
+        Some(at) if !line[..at].contains('#') => {
+            [&line[..at], line[at + WORD.len()..].trim_start()].concat()
+        }
+        _ => line.to_owned(),
+    };
+    runbook.split('\n').map(without).collect::<Vec<_>>().join("\n")
+}

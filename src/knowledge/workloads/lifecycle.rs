@@ -4,10 +4,11 @@ use std::borrow::Cow;
 
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::FaultKind;
+use quorate_harness::protocol::promise::promise;
 use quorate_harness::protocol::{
     ClientGroup, Configuration, Durability, Object, Protocol, Retries, Ring,
 };
-use quorate_harness::runbook::{NODES_MAX, Names, Runbook, Step, Work};
+use quorate_harness::runbook::{NODES_MAX, Names, Runbook, Step, Work, begins_with_factor};
 use quorate_harness::scheduler::Script;
 use quorate_harness::support::time::Nanos;
 
@@ -26,7 +27,7 @@ pub struct Lifecycle {
     pub runbook: Option<Runbook>,
     /// Whether the run ends with a repair, and on real nodes with a comparison of the replicas.
     pub final_repair: bool,
-    /// Whether the first step of the runbook is not the user's, but stands for more nodes than replicas.
+    /// Whether the first step of the runbook is not the user's, but stands for the replicas and nodes of the file.
     pub has_spare_nodes: bool,
     pub experiments: Option<Experiments>,
     pub audit: Option<Audit>,
@@ -118,10 +119,14 @@ pub(super) fn read(file: &File, workload: &mut RunSpec) -> Resolved<()> {
                 "says all that happens; expected no other faults, script or schedule",
             ));
         }
-        // A stored run only has the runbook to say that there are fewer replicas than nodes.
+        let text = super::earlier::keep_steps(text, &file.source.path);
+        // A stored run only has the runbook to say how many replicas there are at first. If the file gives `nodes`, it says so itself.
+        let is_explicit = file.has_node_count()
+            && begins_with_factor(&text)
+            && workload.config.has_plain_quorums();
         let factor = file
-            .spare_nodes(&workload.config)
-            .and(file.database())
+            .database()
+            .filter(|_| is_explicit || file.spare_nodes(&workload.config).is_some())
             .map(|terms| terms.replicas.total());
         let first =
             factor.map(|factor| format!("replication-factor {factor}\n")).unwrap_or_default();
@@ -384,6 +389,17 @@ impl RunSpec {
             "the first step, `replication-factor {factor}`, describes the cluster: it begins with RF {factor} on {} nodes. To lower the factor instead, put `wait 0s` before that step",
             self.config.n
         ))
+    }
+
+    /// What holds after its runbook, as a clause; `None` if the replication factor is then that of the start.
+    pub(crate) fn end_in_words(&self) -> Option<String> {
+        let runbook = self.runbook().filter(|_| self.config.has_plain_quorums())?;
+        let [first, last] = [runbook.start().0, runbook.steps.last()?.state]
+            .map(|state| state.ring.replication_factor);
+        let end = promise(&self.config.at_factor(last), self.hazards());
+        (first != last).then(|| {
+            format!("the figures are those of RF {first}, with which the runbook begins. It ends with RF {last}, where the same settings give {}, because {}", end.condition.name(), end.because)
+        })
     }
 
     /// Why its replicas may disagree until they are repaired; `None` if they converge by themselves.

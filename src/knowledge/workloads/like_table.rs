@@ -145,6 +145,10 @@ impl File {
         &self.racks
     }
 
+    pub(super) fn has_node_count(&self) -> bool {
+        !self.node_counts.is_empty()
+    }
+
     /// The number of nodes, if there are more than replicas, and the simulator has them all. Only a runbook needs them.
     pub(super) fn spare_nodes(&self, config: &Configuration) -> Option<u16> {
         let replicas = self.terms.as_ref()?.replicas.total();

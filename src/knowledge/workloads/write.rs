@@ -34,7 +34,8 @@ impl RunSpec {
         out.field("about", &self.about);
         out.field("expect", self.expect.to_string());
         out.optional_field("script", self.script.as_ref().map(|script| Lines(script.text())));
-        out.optional_field("runbook", self.runbook().map(|runbook| Lines(&runbook.text)));
+        let runbook = self.runbook().map(quorate_harness::runbook::Runbook::in_own_words);
+        out.optional_field("runbook", runbook.as_deref().map(Lines));
         if let Some(system) = self.real() {
             self.write_system(system, &mut out);
         }

@@ -69,23 +69,20 @@ impl<'r> Walk<'r, '_> {
                 self.lose(blame(Harm::Emptied), 0, |one| one.copies.restore(node));
             }
             StoreEvent::Repair => self.repair(),
-            StoreEvent::Cleanup(nodes) => {
-                self.former_owners
-                    .iter_mut()
-                    .for_each(|[former, _]| *former = former.difference(nodes));
-                // A write that only these nodes had is lost already, since they are no replicas.
-                self.each(|copies| copies.erase(nodes.difference(ring.replicas(copies.key))));
-            }
+            StoreEvent::Cleanup(nodes) => self.clean_up(nodes),
             StoreEvent::Rebuild(nodes) => {
-                // Cassandra skips the ranges that a node has streamed before.
-                let targets = nodes.difference(self.rebuilt);
+                let rule = self.upkeep.transfers().rebuild;
+                // Streaming skips the ranges that a node has streamed before, but a repair does not.
+                let targets = if rule == Some(Replacement::DataCentre) {
+                    nodes
+                } else {
+                    nodes.difference(self.rebuilt)
+                };
                 self.rebuilt = self.rebuilt.union(nodes);
                 self.each(|copies| {
-                    let replicas = ring.replicas(copies.key);
-                    copies.copy(
-                        ring.sources_of_rebuild(nodes, copies.key),
-                        replicas.intersection(targets),
-                    );
+                    let peers = ring.sources_of_rebuild(nodes, copies.key);
+                    let sources = Replacement::sources(rule, ring, peers, NodeSet::EMPTY);
+                    copies.fetch(&sources, ring.replicas(copies.key).intersection(targets));
                 });
             }
             StoreEvent::SetReplicas(_) => self.move_to(blame(Harm::Factor), NodeSet::EMPTY),
@@ -98,7 +95,14 @@ impl<'r> Walk<'r, '_> {
                 );
             }
             StoreEvent::Leave(node) => self.move_to(blame(Harm::Members), only(node)),
-            StoreEvent::RemoveDead(node) => self.move_to(blame(Harm::DeadRemoved), only(node)),
+            StoreEvent::RemoveDead(node) => {
+                let is_repaired =
+                    self.upkeep.transfers().remove_dead == Some(Replacement::DataCentre);
+                self.move_to(
+                    blame(if is_repaired { Harm::ReplacedFromCentre } else { Harm::DeadRemoved }),
+                    only(node),
+                );
+            }
             StoreEvent::Join { has_data, .. } => {
                 self.move_to(
                     blame(if has_data { Harm::Members } else { Harm::JoinedEmpty }),
@@ -107,6 +111,13 @@ impl<'r> Walk<'r, '_> {
             }
             StoreEvent::ComeBack(..) | StoreEvent::EndRepair | StoreEvent::ReadAll(_) => {}
         }
+    }
+
+    fn clean_up(&mut self, nodes: NodeSet) {
+        let ring = self.state.ring;
+        self.former_owners.iter_mut().for_each(|[former, _]| *former = former.difference(nodes));
+        // A write that only these nodes had is lost already, since they are no replicas.
+        self.each(|copies| copies.erase(nodes.difference(ring.replicas(copies.key))));
     }
 
     fn each(&mut self, change: impl Fn(&mut Copies)) {
@@ -139,8 +150,11 @@ impl<'r> Walk<'r, '_> {
 
     fn replace(&mut self, node: NodeId, how: Comeback, step: &'r Step) {
         let (ring, own) = (self.state.ring, only(node));
-        let rule =
-            if how == Comeback::Replaced { self.upkeep.replacement } else { Replacement::Nowhere };
+        let rule = if how == Comeback::Replaced {
+            self.upkeep.transfers().replace
+        } else {
+            Replacement::Nowhere
+        };
         let harm = match rule {
             Replacement::OnePeer => Harm::ReplacedFromPeer,
             Replacement::DataCentre => Harm::ReplacedFromCentre,
@@ -188,6 +202,13 @@ impl<'r> Walk<'r, '_> {
     /// Goes over to the ring after a step. The `gone` nodes lose their disks.
     fn move_to(&mut self, blame: Blame<'r>, gone: NodeSet) {
         let (ring, next): (Ring, Ring) = (self.state.ring, blame.step.state.ring);
+        let rules = self.upkeep.transfers();
+        if rules.cleans_up && !gone.is_empty() {
+            let dirty = std::mem::take(&mut self.uncleaned);
+            self.clean_up(dirty.intersection(self.state.up()));
+        } else if blame.harm == Harm::Members && gone.is_empty() {
+            self.uncleaned = self.uncleaned.union(ring.members);
+        }
         let moves: Vec<_> = (0..ring.n).map(|key| ring.moves(next, key.into())).collect();
         let former_owner = Blame { harm: Harm::FormerOwner, ..blame };
         let change = |Tracked { copies, cause, delete, .. }: &mut Tracked<'r>| {
@@ -195,8 +216,14 @@ impl<'r> Walk<'r, '_> {
             let was_stale = copies.stale.intersection(gaining);
             match blame.harm {
                 Harm::Members => copies.copy(giving.into_iter().collect(), gaining),
-                Harm::DeadRemoved => {
-                    copies.copy(ring.replicas(copies.key).difference(gone), gaining);
+                Harm::DeadRemoved | Harm::ReplacedFromCentre => {
+                    let peers = ring.replicas(copies.key).difference(gone);
+                    let home =
+                        gaining.iter().next().map(|node| ring.centre_of(node)).unwrap_or_default();
+                    copies.fetch(
+                        &Replacement::sources(rules.remove_dead, ring, peers, home),
+                        gaining,
+                    );
                 }
                 _ => {}
             }
@@ -208,7 +235,7 @@ impl<'r> Walk<'r, '_> {
         match blame.harm {
             // The data moves along, so the step is never to blame.
             Harm::Members => self.tracked.iter_mut().for_each(change),
-            Harm::DeadRemoved => self.lose(blame, 0, change),
+            Harm::DeadRemoved | Harm::ReplacedFromCentre => self.lose(blame, 0, change),
             _ => {
                 self.tracked.iter_mut().for_each(change);
                 self.blame_all(blame);

@@ -9,7 +9,7 @@ mod operations;
 
 use std::rc::Rc;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::copies::Copies;
 use super::{Runbook, State, Step};
@@ -142,6 +142,10 @@ struct Walk<'r, 's> {
     former_owners: Vec<[NodeSet; 2]>,
     backed_up: NodeSet,
     rebuilt: NodeSet,
+    /// The nodes from which a joining node has taken keys, until the database cleans them up.
+    uncleaned: NodeSet,
+    /// The lines of the waits during which the runbook leaves no room for regular repairs.
+    unrepaired: FxHashSet<usize>,
     /// Whether a write that failed may be on some replicas only.
     has_partial_writes: bool,
     /// The last change of the replicas or of the clients. Quorums may no longer intersect after it.
@@ -218,6 +222,13 @@ impl<'r, 's> Walk<'r, 's> {
             former_owners: vec![Default::default(); state.ring.n.into()],
             backed_up: NodeSet::EMPTY,
             rebuilt: NodeSet::EMPTY,
+            uncleaned: NodeSet::EMPTY,
+            unrepaired: rules
+                .grace
+                .into_iter()
+                .flat_map(|grace| runbook.unrepaired_waits(grace))
+                .map(|step| step.line)
+                .collect(),
             has_partial_writes: false,
             last_change: has_other_factor
                 .then(|| Blame { step: &runbook.steps[0], harm: Harm::Factor }),

@@ -188,12 +188,20 @@ impl<'r> Walk<'r, '_> {
     }
 
     /// Applications delete while time passes, whether or not the runbook says so. The regular repairs of the cluster cover
-    /// the replicas that are there. Nodes that are away, former owners and backups miss these deletes.
+    /// the replicas that are there, unless the runbook has its repairs further apart. Nodes that are away, former owners and backups miss these deletes.
     fn assume_deletes(&mut self, step: &'r Step) {
         if !self.has_tombstones() {
             return;
         }
         let writes = self.accesses(&self.state.clients(), self.scope.writers, WRITES, false);
+        if self.unrepaired.contains(&step.line) {
+            let reached = if self.scope.is_counted {
+                self.holders(&writes)
+            } else {
+                self.holders(&self.single_replicas())
+            };
+            reached.into_iter().for_each(|copies| self.add_delete(step, copies, true));
+        }
         for key in self.keys.clone() {
             let holders = self.state.ring.replicas(key).intersection(self.state.connected());
             let is_met =

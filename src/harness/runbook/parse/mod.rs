@@ -39,7 +39,7 @@ const STEPS: [(&str, &str); 27] = [
     ("empty-restart", " NODE"),
     ("back-up", " NODE"),
     ("restore", " NODE"),
-    ("repair", ""),
+    ("repair", " [all]"),
     ("compact", ""),
     ("cleanup", " [NODES]"),
     ("replication-factor", " NUMBER, or DATA-CENTRE=NUMBER for some"),
@@ -47,7 +47,7 @@ const STEPS: [(&str, &str); 27] = [
     ("remove-member", " NODE"),
     ("remove-dead", " NODE"),
     ("add-data-centre", " NAME"),
-    ("rebuild", " DATA-CENTRE or NODE"),
+    ("rebuild", " DATA-CENTRE or NODE [from DATA-CENTRE]"),
     ("remove-data-centre", " NAME"),
 ];
 
@@ -71,6 +71,8 @@ struct Parser<'a> {
     active: Vec<(NodeId, Fault)>,
     /// The ends of the crashes of the dead nodes that were removed.
     restarts_of_dead: Vec<(NodeId, Fault)>,
+    /// The data centre that has last got its first replicas.
+    newest_centre: Option<usize>,
 }
 
 /// The steps of a text, each with its line.
@@ -86,6 +88,13 @@ pub fn last_added_node(text: &str) -> Option<u16> {
         _ => None,
     };
     lines_of(text).filter_map(number).max()
+}
+
+/// Whether the first step of a text sets the replication factor while no client works. It then describes the cluster.
+pub fn begins_with_factor(text: &str) -> bool {
+    let words = lines_of(text).next().map(|(_, line)| words::of(line)).unwrap_or_default();
+    words.first().is_some_and(|verb| verb == "replication-factor")
+        && !words.iter().any(|word| word == "serving")
 }
 
 /// The steps that take away what the text adds before it has removed it.
@@ -124,18 +133,17 @@ impl Runbook {
             state: State::new(ring),
             active: Vec::new(),
             restarts_of_dead: Vec::new(),
+            newest_centre: None,
         };
         let mut lines = lines_of(text).peekable();
         let last =
             lines_of(text).last().ok_or((0, "no steps; expected at least one".to_owned()))?.0;
         let mut steps = Vec::new();
-        let describes = |(_, line): &(usize, &str)| {
-            let words = words::of(line);
-            words.first().is_some_and(|verb| verb == "replication-factor")
-                && !words.iter().any(|it| it == "serving")
-        };
-        if let Some((line, text)) = lines.next_if(describes) {
-            steps.push(parser.step(line, text, false)?);
+        if let Some((line, text)) = lines.next_if(|_| begins_with_factor(text)) {
+            let is_usual = !ring.has_centres()
+                && words::of(text)[1..] == [ring.replication_factor.to_string()];
+            let step = parser.step(line, if is_usual { "wait 0s" } else { text }, false)?;
+            steps.push(Step { text: text.to_owned(), ..step });
         }
         for text in absences(text, names) {
             let line = lines.peek().map_or(last, |(line, _)| *line);
@@ -215,6 +223,7 @@ fn whole(kind: &'static FaultKind, change: Change) -> Vec<Fault> {
 
 impl Parser<'_> {
     fn step(&mut self, line: usize, text: &str, is_implied: bool) -> Result<Step, (usize, String)> {
+        words::of_vendor(text).transpose().map_err(|problem| (line, problem))?;
         let words = words::of(text);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let mut words = &words[..];
@@ -330,7 +339,12 @@ impl Parser<'_> {
             ["repair" | "compact" | "cleanup"] if self.state.up().is_empty() => {
                 return Err("no node is up; expected `start` first".to_owned());
             }
-            ["repair"] => whole(&FaultKind::REPAIR, Change::Event(StoreEvent::Repair)),
+            ["repair", "all"] if !self.state.down.is_empty() => {
+                return Err("a repair of all nodes fails while one is down; expected `start` first, `nodetool repair --full --force`, or the step `repair`".to_owned());
+            }
+            ["repair"] | ["repair", "all"] => {
+                whole(&FaultKind::REPAIR, Change::Event(StoreEvent::Repair))
+            }
             ["compact"] => whole(
                 &FaultKind::COMPACT,
                 Change::Maintain(self.state.up().iter().collect(), Maintenance::Compact),
@@ -340,7 +354,8 @@ impl Parser<'_> {
                     if words.len() == 1 { self.state.up() } else { self.all_running(&words[1..])? };
                 whole(&FaultKind::CLEANUP, Change::Event(StoreEvent::Cleanup(nodes)))
             }
-            ["rebuild", _, ..] => self.rebuild(words)?,
+            ["rebuild", ref targets @ .., "from", source] => self.rebuild_from(targets, source)?,
+            ["rebuild", _, ..] => self.rebuild(self.all_running(&words[1..])?)?,
             _ => self.change_ring(words)?,
         })
     }

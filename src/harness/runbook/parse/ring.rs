@@ -103,6 +103,8 @@ impl Parser<'_> {
                 ),
             )?;
         }
+        let is_new = |place: &usize| self.state.ring.factors[*place] == 0 && factors[*place] > 0;
+        self.newest_centre = (0..factors.len()).find(is_new).or(self.newest_centre);
         self.state.ring = ring;
         Ok(whole(&FaultKind::DATA_CENTRES, Change::Event(StoreEvent::SetFactors(factors))))
     }
@@ -147,8 +149,8 @@ impl Parser<'_> {
     }
 
     /// Nodes copy their keys from another data centre, or one node from its peers.
-    pub(super) fn rebuild(&self, words: &[&str]) -> Result<Vec<Fault>, String> {
-        let (ring, nodes) = (self.state.ring, self.all_running(&words[1..])?);
+    pub(super) fn rebuild(&self, nodes: NodeSet) -> Result<Vec<Fault>, String> {
+        let ring = self.state.ring;
         let centre = nodes.iter().next().map_or(NodeSet::EMPTY, |node| ring.centre_of(node));
         let has_source = ring.centres().any(|(others, factor)| others != centre && factor > 0);
         require(
@@ -157,6 +159,45 @@ impl Parser<'_> {
         )?;
         require(self.state.down.is_empty(), "a node is down; expected `start` first")?;
         Ok(whole(&FaultKind::REBUILD, Change::Event(StoreEvent::Rebuild(nodes))))
+    }
+
+    /// Without `targets`, the data centre that was added is rebuilt, or else the only other one.
+    pub(super) fn rebuild_from(
+        &self,
+        targets: &[&str],
+        source: &str,
+    ) -> Result<Vec<Fault>, String> {
+        let (source, names, ring) = (self.centre(source)?, self.names.centres, self.state.ring);
+        let others: Vec<usize> =
+            (0..names.len()).filter(|place| *place != source && ring.factors[*place] > 0).collect();
+        let name = &names[source];
+        let other = &names[*others.first().ok_or(format!(
+            "no other data centre than {name} has replicas; expected `add-data-centre` first"
+        ))?];
+        require(
+            ring.factors[source] > 0 && self.newest_centre != Some(source),
+            &format!(
+                "this rebuild copies from {name}, which is new or has no replicas; expected the source of the data, as in `nodetool rebuild {other}`"
+            ),
+        )?;
+        let nodes = if targets.is_empty() {
+            let place = self.newest_centre.or((others.len() == 1).then(|| others[0]));
+            let place = place.ok_or(format!("several data centres could be rebuilt; expected one, as in `rebuild {other} from {name}`"))?;
+            ring.centres()
+                .nth(place)
+                .map_or(NodeSet::EMPTY, |(nodes, _)| nodes.intersection(self.state.up()))
+        } else {
+            self.all_running(targets)?
+        };
+        let is_own =
+            ring.centres().nth(source).is_some_and(|(own, _)| !own.intersection(nodes).is_empty());
+        require(
+            !is_own,
+            &format!(
+                "these nodes are in {name} themselves; expected another source, such as {other}"
+            ),
+        )?;
+        self.rebuild(nodes)
     }
 
     /// A backup from before such a change would bring back a node with a wrong view of the ring.

@@ -1,6 +1,7 @@
 //! Cassandra and Scylla: consistency levels, lightweight transactions, and several data centres.
 
 use quorate_harness::compat::release::{Release, before_0_2};
+use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Cost, Level, Protocol};
 use quorate_harness::quorum::{Formula, NodeSet, Zone};
 use quorate_harness::support::time::MILLISECOND;
@@ -204,6 +205,18 @@ const BEHAVIOUR: Behaviour = Behaviour {
     of_clients: &[READ.option, WRITE.option, TIMESTAMPS.option, RETRIES.option],
     rules: |choice| Some(upkeep::rules(choice)),
     native: upkeep::native,
+    // The model of ANY has the fallback nodes of another vendor.
+    reword: |choice, promise| {
+        match (choice.word(&WRITE), promise.condition) {
+        ("ANY", Condition::Eventual) => Promise {
+            because: "a write at ANY may only be a hint, which no read sees".to_owned(),
+            reason: "If no replica answers, the coordinator keeps a hint, and acknowledges the write. Reads only find it after that hint has been delivered.".to_owned(),
+            source: "Cassandra documentation, \"Hints\"",
+            ..promise
+        },
+        _ => promise,
+    }
+    },
     upkeep: upkeep::steps,
     // Plain reads gain nothing from transactions, whose cost the model of that mix leaves out.
     is_advised: |choice| {

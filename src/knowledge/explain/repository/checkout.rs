@@ -110,7 +110,7 @@ impl Checkout {
             Some(code::lines(&name, &text))
         };
         let mut code: Vec<_> = paths.par_iter().filter_map(of_code).flatten().collect();
-        code.stable_sort_by_key(|(_, line)| line.path.clone());
+        code.stable_sort_by_key(|found| found.line.path.clone());
         let mut checkout =
             Self::of_texts(texts, Input { root: Some(root.to_owned()), may_fetch, code });
         let unread = unread.into_iter().map(|(file, why)| {

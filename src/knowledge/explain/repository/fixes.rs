@@ -9,7 +9,7 @@ use quorate_harness::uses::Method;
 
 use super::Lint;
 use crate::cluster::{Dataset, Deployment, Replication};
-use crate::databases::settings::{DatabaseConfig, System, Value};
+use crate::databases::settings::{DatabaseConfig, Growth, System, Value};
 use crate::explain::{Answer, Group, Requirement};
 use crate::topology::{Node, Origin, Placement, Role};
 
@@ -75,6 +75,11 @@ impl Edit {
                 deployment.datasets[0]
                     .apply(system, None, &[(setting.option.to_owned(), value.to_string())])
                     .ok()?;
+                if let Some(text) =
+                    deployment.knowledge.fixes.get(&*format!("{}={value}", setting.option))
+                {
+                    return Some((*text).to_owned());
+                }
                 Some(match setting.written {
                     "" => format!("{} at {value} in all clients", setting.option),
                     _ if system.behaviour.of_clients.contains(&setting.option) => {
@@ -203,6 +208,7 @@ impl Lint<'_> {
             datasets: vec![Dataset { strictest: Vec::new(), ..dataset.clone() }],
             knowledge: crate::cluster::Knowledge {
                 clients_in: deployment.knowledge.clients_in.clone(),
+                fixes: deployment.knowledge.fixes.clone(),
                 ..Default::default()
             },
             ..Deployment::default()
@@ -277,10 +283,33 @@ impl Lint<'_> {
             first.iter().chain(second).cloned().chain(pairs).take(TRIES_MAX).filter_map(tried)
         {
             if is_whole {
-                return Some(fix);
+                return Some(self.with_steps(system, &start, fix));
             }
             partial.get_or_insert(fix);
         }
-        partial
+        partial.map(|fix| self.with_steps(system, &start, fix))
+    }
+
+    /// New replicas may answer before they have any data. Such a fix comes with the steps that keep reads fresh meanwhile.
+    fn with_steps(self, system: &System, start: &Deployment, mut fix: Fix) -> Fix {
+        let change = |edit: &Edit| match edit {
+            Edit::Set(index, value) => {
+                Some((system.settings[*index].option.to_owned(), value.to_string()))
+            }
+            Edit::Replicas(replicas) => Some(("rf".to_owned(), replicas.to_string())),
+            Edit::Separate(..) | Edit::Nodes(_) => None,
+        };
+        let is_resized = fix.edits.iter().any(|edit| matches!(edit, Edit::Replicas(_)));
+        if let Growth::Repaired(repair) = system.behaviour.growth
+            && is_resized
+        {
+            let changes: Vec<_> = fix.edits.iter().filter_map(change).collect();
+            fix.text +=
+                &match start.change(&changes, self.question).ok().and_then(|change| change.steps) {
+                    Some(steps) => format!(", in these steps: {}", steps.join("; ")),
+                    None => format!(", and {repair} before clients read again"),
+                };
+        }
+        fix
     }
 }

@@ -1,6 +1,7 @@
 //! Cassandra in a repository: containers, the resources of K8ssandra, and the consistency levels of drivers.
 
 mod clients;
+mod code;
 mod k8ssandra;
 mod transactions;
 
@@ -14,7 +15,7 @@ use crate::manifests::repository::{Repository, extension, folder, nearest};
 use crate::manifests::risks::add_risks;
 use crate::manifests::storage::Directory;
 use crate::manifests::tree::Tree;
-use crate::manifests::{Cluster, Manifests, native};
+use crate::manifests::{Cluster, Manifests, native, properties};
 use crate::topology::{Node, Origin};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
@@ -29,11 +30,29 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             && name.to_ascii_lowercase().contains("consistency")
     },
     add_clients: clients::add,
-    drivers: &["gocql", "cqlsession", "cqltemplate"],
-    is_in_code: clients::is_in_code,
-    add_code: clients::add_code,
+    driver_words: &["gocql", "cqlsession", "cqltemplate"],
+    drivers: &code::DRIVERS,
+    of_property,
+    is_in_code: code::is_in_code,
+    add_code: code::add,
     logins: &[["CASSANDRA_PASSWORD", "CASSANDRA_USER", "cassandra"]],
 };
+
+fn of_property(word: &Tree, name: &str, value: &str) -> Option<Unknown> {
+    const HARMLESS: &str = "jmx. logdir ring_delay_ms skip_wait_for_gossip_to_settle superuser_setup_delay_ms available_processors \
+        initial_token native_transport_port max_queued_native_transport_requests libjemalloc disable_auth_caches_remote_configuration \
+        boot_without_jna expiration_date_overflow_policy";
+    match (name, value) {
+        ("cassandra.auto_bootstrap" | "cassandra.consistent.rangemovement", "true") => None,
+        // These do no harm until a node joins, and no file tells whether one will.
+        ("cassandra.auto_bootstrap" | "cassandra.consistent.rangemovement", _) => {
+            let assumed =
+                format!("no node joins and serves reads without its data, despite {}", word.text());
+            Some(properties::doubt(word, name, assumed).stated())
+        }
+        _ => properties::unless_harmless(word, name, "cassandra.", HARMLESS),
+    }
+}
 
 fn is_server(process: &Process) -> bool {
     let is_tool = process.runs(&["cqlsh", "nodetool"])
@@ -188,6 +207,7 @@ fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
     }
     let is_open = |unknown: &Unknown| !unknown.assumed.starts_with("no login needs");
     deployment.knowledge.unknowns.retain(is_open);
+    deployment.knowledge.fixes.extend(clients::FIXES);
     // Most drivers default to LOCAL_ONE, so no pass may rest on the QUORUM that an answer assumes.
     let remedy = "add the configuration of the driver, or use --read and --write";
     let unknown = |option| {

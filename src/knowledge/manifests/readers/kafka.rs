@@ -52,7 +52,8 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             && !["all", "-1"].contains(&value)
     },
     add_clients,
-    drivers: &["sarama"],
+    driver_words: &["sarama"],
+    drivers: &code::DRIVERS,
     is_in_code: |line| code::acks(line).is_some() || code::creates_topic(line),
     add_code: code::add,
     ..Manifests::BASE

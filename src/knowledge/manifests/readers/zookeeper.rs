@@ -7,7 +7,7 @@ use crate::manifests::process::{Process, grouped, host};
 use crate::manifests::repository::{Repository, closest, folder};
 use crate::manifests::storage::Directory;
 use crate::manifests::tree::Tree;
-use crate::manifests::{Cluster, Manifests, Store, absent, described};
+use crate::manifests::{Cluster, Manifests, Store, absent, described, properties};
 use crate::topology::{Node, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
@@ -15,6 +15,12 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["zookeeper", "zoo_servers", ":2888"],
     directories,
     clusters,
+    of_property: |word, name, _| {
+        const HARMLESS: &str = "4lw. admin. log root.logger console. audit. jmx. ssl. sasl authProvider kerberos. requireClientAuthScheme \
+            allowSaslFailedClients DigestAuthenticationProvider superUser skipACL serverCnxnFactory client maxClientCnxns maxCnxns \
+            extendedTypesEnabled electionPortBindRetry metricsProvider datadir.autocreate snapCount preAllocSize tcpKeepAlive nio. netty.";
+        properties::unless_harmless(word, name, "zookeeper.", HARMLESS)
+    },
     ..Manifests::BASE
 };
 

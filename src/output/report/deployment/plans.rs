@@ -111,9 +111,23 @@ impl Explained<'_> {
             facts.entry(Rank::Decides, "safe steps", none);
         }
         facts.entries(Rank::Decides, "first", notes);
+        let [old, new] = [before, after].map(|answer| answer.guarantee.promise.condition);
+        let is_weaker = !new.implies(old) && !plan.is_empty();
+        if is_weaker {
+            let text = format!(
+                "No steps keep {}, since the new settings only give {}.",
+                old.name(),
+                new.name()
+            );
+            facts.entry(Rank::Decides, "afterwards", &text);
+        }
         add_steps(
             &mut facts,
-            if steps.is_some() { "safe steps" } else { "risky steps" },
+            match steps {
+                None => "risky steps",
+                Some(_) if is_weaker => "steps",
+                Some(_) => "safe steps",
+            },
             &numbered(plan),
             plan,
         );

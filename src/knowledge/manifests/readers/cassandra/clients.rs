@@ -1,4 +1,4 @@
-//! The clients of Cassandra in a repository: the keys of the Java driver, also in Spring and Quarkus, and levels in code.
+//! The clients of Cassandra in a repository: the keys of the Java driver, also in Spring and Quarkus.
 //!
 //! Each key of the driver is evaluated, harmless, or an unknown.
 
@@ -8,7 +8,6 @@ use quorate_harness::support::wording::list;
 use super::transactions;
 use crate::cluster::{Deployment, Otherwise, Unknown};
 use crate::manifests::applications::Application;
-use crate::manifests::code;
 use crate::manifests::tree::Tree;
 use crate::topology::Domain;
 
@@ -69,6 +68,27 @@ const CLASSES: [(&str, &[&str]); 3] = [
             "DcInferringLoadBalancingPolicy",
             "BasicLoadBalancingPolicy",
         ],
+    ),
+];
+
+/// How the driver gets each value of the settings that it has no key for.
+pub(super) const FIXES: [(&str, &str); 5] = [
+    ("retries=same", "set advanced.retry-policy.class = DefaultRetryPolicy in all clients"),
+    (
+        "retries=none",
+        "set advanced.retry-policy.class = DefaultRetryPolicy and basic.request.default-idempotence = false in all clients",
+    ),
+    (
+        "timestamps=hosts",
+        "set advanced.timestamp-generator.class = AtomicTimestampGenerator in all clients",
+    ),
+    (
+        "timestamps=server",
+        "set advanced.timestamp-generator.class = ServerSideTimestampGenerator in all clients",
+    ),
+    (
+        "timestamps=client",
+        "take the timestamps of all writes from one shared clock, with USING TIMESTAMP",
     ),
 ];
 
@@ -251,7 +271,11 @@ pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> 
         ),
     );
     let home = |(it, group): &&(&Application, Group<'_>)| {
-        group.centre.filter(|_| fits(group) && !is_on(it, FAILOVER)).map(|it| it.text().to_owned())
+        // Unless it is allowed to, the driver sends no request at a local level to another data centre.
+        let is_local = group.levels.iter().all(|(level, ..)| level.starts_with("LOCAL_"));
+        let may_leave = is_on(it, &format!("{FAILOVER}max.nodes"))
+            && (!is_local || is_on(it, &format!("{FAILOVER}allow.for.local")));
+        group.centre.filter(|_| fits(group) && !may_leave).map(|it| it.text().to_owned())
     };
     let first = all.first().and_then(home).filter(|it| regions.len() > 1 && regions.contains(it));
     if let Some(centre) =
@@ -317,34 +341,5 @@ fn add_retries_and_timestamps(deployment: &mut Deployment, applications: &[&Appl
             .datasets
             .iter_mut()
             .for_each(|dataset| dataset.set(option, value, line.origin()));
-    }
-}
-
-/// What a line of code may set, in words and as settings.
-fn of_code(line: &str) -> Option<(&'static str, Vec<(&'static str, &'static str)>)> {
-    let line = code::letters(line);
-    let has = |level: &str| {
-        ["consistencylevel.", "consistency.", "consistencies.", "gocql.", "consistency"]
-            .iter()
-            .any(|start| line.contains(&format!("{start}{level}")))
-    };
-    if line.contains("downgrading") && line.contains("retrypolicy") {
-        return Some(("a downgrading retry policy", vec![("retries", "lower")]));
-    }
-    ["one", "localone", "any"]
-        .into_iter()
-        .any(has)
-        .then(|| ("a level of one replica", vec![("read", "ONE"), ("write", "ONE")]))
-}
-
-pub(super) fn is_in_code(line: &str) -> bool {
-    of_code(line).is_some() || transactions::is_in_code(line)
-}
-
-pub(super) fn add_code(deployment: &mut Deployment, line: &Tree) {
-    let unknown = of_code(line.text()).map(|(what, settings)| code::may_set(line, what, settings));
-    deployment.knowledge.unknowns.extend(unknown);
-    if transactions::is_in_code(line.text()) {
-        transactions::add_code(deployment, line);
     }
 }

@@ -3,9 +3,48 @@
 use super::{DEFAULTS, NO_TOPIC};
 use crate::cluster::{Deployment, Replication};
 use crate::databases::kafka::properties::{MINIMUM, SETTINGS};
-use crate::manifests::code::{letters, may_set};
+use crate::manifests::code::{Driver, Settings, letters, may_set};
 use crate::manifests::tree::Tree;
 use crate::topology::Origin;
+
+/// The drivers whose producers do not wait for all replicas by default.
+pub(super) const DRIVERS: [Driver; 3] = [
+    Driver {
+        name: "Sarama",
+        imports: &["/sarama\""],
+        unseen: |text| {
+            unless_set(
+                text,
+                &["newsyncproducer", "newasyncproducer"],
+                &["waitforall", "waitforlocal", "noresponse"],
+            )
+        },
+    },
+    Driver {
+        name: "kafka-go",
+        imports: &["segmentio/kafka-go"],
+        unseen: |text| {
+            unless_set(text, &["kafka.writer{"], &["requireall", "requireone", "requirenone"])
+        },
+    },
+    Driver {
+        name: "the driver for Python",
+        imports: &["fromkafkaimport", "importkafka", "aiokafka"],
+        unseen: |text| {
+            unless_set(
+                text,
+                &["kafkaproducer("],
+                &["acks=\"all\"", "acks=-1", "acks=1", "acks=0", "enable_idempotence=true"],
+            )
+        },
+    },
+];
+
+/// With one replica, there is no model of not waiting.
+fn unless_set(text: &str, producers: &[&str], levels: &[&str]) -> Option<Settings> {
+    let has = |names: &[&str]| names.iter().any(|name| text.contains(name));
+    (has(producers) && !has(levels)).then(|| vec![("write", "1")])
+}
 
 /// The value of `acks` in a line, unless it waits for all replicas.
 pub(super) fn acks(line: &str) -> Option<&'static str> {
