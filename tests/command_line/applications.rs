@@ -95,7 +95,7 @@ fn each_key_of_the_driver_is_evaluated_harmless_or_unknown() {
         (
             "advanced.retry-policy {\nclass = com.datastax.oss.driver.internal.core.retry.ConsistencyDowngradingRetryPolicy\n}",
             1,
-            "set retries=",
+            "set advanced.retry-policy.class = DefaultRetryPolicy",
         ),
         ("profiles.writer-threads.basic.request.consistency = ONE", 1, ""),
         ("advanced.retry-policy.class = org.shop.Patient", 2, "Patient"),
@@ -138,6 +138,11 @@ fn the_local_data_centre_of_all_clients_counts() {
         ("basic.load-balancing-policy.local-datacenter = east", 0),
         (
             "basic.load-balancing-policy.local-datacenter = east\nadvanced.load-balancing-policy.dc-failover.max-nodes-per-remote-dc = 2",
+            0,
+        ),
+        (
+            "basic.load-balancing-policy.local-datacenter = east\nadvanced.load-balancing-policy.dc-failover {\n\
+             max-nodes-per-remote-dc = 2\nallow-for-local-consistency-levels = true\n}",
             1,
         ),
     ] {
@@ -185,6 +190,156 @@ fn the_files_of_the_cluster_are_understood_or_named() {
             .ends(code)
             .out;
         assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(words), "{text}");
+    }
+}
+
+#[test]
+fn a_program_with_a_driver_is_named_unless_its_levels_are_seen_to_be_enough() {
+    // Each has its endings, its import, and how it sets the level of all requests.
+    let programs = [
+        (
+            "py pyw ipynb",
+            "from cassandra.cluster import Cluster",
+            "session.default_consistency_level = ConsistencyLevel.LEVEL",
+        ),
+        (
+            "js mjs cjs jsx tsx",
+            "const cassandra = require('cassandra-driver');",
+            "queryOptions: { consistency: types.consistencies.LEVEL }",
+        ),
+        (
+            "java kts",
+            "import com.datastax.driver.core.Cluster;",
+            "withQueryOptions(options.setConsistencyLevel(LEVEL))",
+        ),
+        (
+            "cpp c",
+            "cluster = cass_cluster_new();",
+            "cass_cluster_set_consistency(cluster, CASS_CONSISTENCY_LEVEL);",
+        ),
+        (
+            "cs",
+            "using Cassandra;",
+            "WithQueryOptions(options.SetConsistencyLevel(ConsistencyLevel.LEVEL))",
+        ),
+    ];
+    let rng = &mut ChaCha8Rng::seed_from_u64(3);
+    for _ in 0..30 {
+        let (endings, import, setter) = *programs.choose(rng).unwrap();
+        let endings: Vec<&str> = endings.split(' ').collect();
+        let name = format!(
+            "{}.{}",
+            ["orders", "AUDIT", "CREDIT"].choose(rng).unwrap(),
+            endings.choose(rng).unwrap()
+        );
+        let level =
+            *["", "ONE", "LOCAL_ONE", "chosen", "QUORUM", "LOCAL_QUORUM"].choose(rng).unwrap();
+        let shell = cassandra(&["east"], "");
+        driver(&shell, "");
+        let setter = if level.is_empty() { String::new() } else { setter.replace("LEVEL", level) };
+        put(&shell, &format!("tools/{name}"), &format!("{import}\n// cassandra\n{setter}\n"));
+        let is_enough = level.ends_with("QUORUM");
+        assert_eq!(
+            gate(&shell, if is_enough { 0 } else { 2 }).contains(&name),
+            !is_enough,
+            "{name}: {setter}"
+        );
+        shell
+            .quorate("explain --from . --consistency weakly-regular --read QUORUM --write QUORUM")
+            .ends(0);
+    }
+}
+
+#[test]
+fn many_files_with_a_strong_level_leave_nothing_open() {
+    let shell = cassandra(&["east"], "");
+    driver(&shell, "");
+    for number in 0..20 {
+        put(&shell, &format!("worker/part{number}.go"), "import \"github.com/gocql/gocql\"\n");
+    }
+    gate(&shell, 0);
+}
+
+#[test]
+fn an_option_of_the_jvm_is_harmless_or_named() {
+    for (option, code, is_named) in [
+        ("-Xmx1g -Dcassandra.ring_delay_ms=1000", 0, false),
+        ("-Dcassandra.auto_bootstrap=false", 0, true),
+        ("-Dcassandra.config=file:///other.yaml", 2, true),
+        ("-Dcassandra.unsafesystem=true", 2, true),
+    ] {
+        let shell = cassandra(&["east"], "");
+        driver(&shell, "");
+        let file = std::fs::read_to_string(shell.path("compose.yaml")).unwrap();
+        shell.write(
+            "compose.yaml",
+            file.replace(
+                "CASSANDRA_SEEDS",
+                &format!("JVM_EXTRA_OPTS: '{option}', CASSANDRA_SEEDS"),
+            ),
+        );
+        assert_eq!(gate(&shell, code).contains("-Dcassandra."), is_named, "{option}");
+    }
+}
+
+#[test]
+fn only_a_server_is_accused_of_losing_its_data() {
+    for (image, code) in [("shop/kafka-mailer:2", 2), ("shop/redis-janitor", 2), ("rabbitmq:4", 1)]
+    {
+        let shell = Shell::new();
+        shell.write(
+            "pods.yaml",
+            format!("apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: jobs }}\nspec:\n  replicas: 3\n  template:\n    spec:\n      containers: [{{ name: main, image: '{image}' }}]\n"),
+        );
+        shell.quorate("explain --from .").ends(code);
+    }
+}
+
+#[test]
+fn a_repository_passes_once_it_has_its_fixes_and_new_replicas_come_with_a_repair() {
+    let rng = &mut ChaCha8Rng::seed_from_u64(4);
+    for _ in 0..12 {
+        let shell = cassandra(&["east"], "");
+        let (mut factor, level) = (
+            rng.random_range(1..=3).to_string(),
+            *["ONE", "LOCAL_QUORUM", "ALL"].choose(rng).unwrap(),
+        );
+        let mut policy =
+            *["DefaultRetryPolicy", "ConsistencyDowngradingRetryPolicy"].choose(rng).unwrap();
+        let mut options = String::new();
+        let has_passed = (0..3).any(|_| {
+            shell.write("schema.cql", KEYSPACE.replace('3', &factor));
+            let lines = format!(
+                "basic.request.consistency = {level}\nadvanced.retry-policy.class = {policy}"
+            );
+            put(
+                &shell,
+                &format!("{RESOURCES}/application.conf"),
+                &format!("datastax-java-driver {{\n{lines}\n}}\n"),
+            );
+            let answer = shell.quorate(&format!("explain --from . --failures 1{options}"));
+            let text = answer.out.split_whitespace().collect::<Vec<_>>().join(" ");
+            if let Some((_, rest)) = text.split_once("raise the replication factor to east=") {
+                assert!(rest.contains("repair"), "{text}");
+                rest[..1].clone_into(&mut factor);
+            }
+            if text.contains("class = DefaultRetryPolicy") {
+                policy = "DefaultRetryPolicy";
+            }
+            // The driver has one level for both, so options stand for the code that would set each.
+            for (side, own) in ["read", "write"].into_iter().flat_map(|side| {
+                ["ONE", "LOCAL_ONE", "TWO", "LOCAL_QUORUM", "QUORUM"].map(|own| (side, own))
+            }) {
+                if [": ", ", and "]
+                    .iter()
+                    .any(|before| text.contains(&format!("{before}{side} at {own} in all clients")))
+                {
+                    let _ = write!(options, " --{side} {own}");
+                }
+            }
+            answer.code == Some(0) || level == "ALL" && text.contains("no small change")
+        });
+        assert!(has_passed, "RF {factor}, {level}, {policy},{options}");
     }
 }
 

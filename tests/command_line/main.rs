@@ -3,6 +3,7 @@
 #[macro_use]
 extern crate quorate_test_attribute;
 
+mod advice;
 mod after_verdict;
 mod agreement;
 mod answers;

@@ -11,7 +11,7 @@ pub(crate) fn unwrapped(text: &str) -> String {
 }
 
 /// What the last command of an answer promises, and its arguments.
-fn suggestion(call: &str, answer: &Called) -> (String, String) {
+pub(crate) fn suggestion(call: &str, answer: &Called) -> (String, String) {
     let text = &answer.out;
     let (_, end) = text.rsplit_once("\nnext ").unwrap_or_else(|| panic!("{call}: {answer:#?}"));
     let (purpose, command) = end.split_once(":\n             quorate ").expect("a command follows");

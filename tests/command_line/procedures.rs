@@ -93,6 +93,107 @@ fn steps_mean_the_same_however_people_type_them() {
 }
 
 #[test]
+fn a_command_of_nodetool_has_the_meaning_of_the_vendor_or_is_refused() {
+    const GROWING: &str = "database = 'cassandra'\nrf = 'eu=3,us=3'\nsettings = { read = 'LOCAL_QUORUM', write = 'ALL' }";
+    let shell = Shell::new();
+    let growing = |command| {
+        format!("clients in eu; write; add data centre us; nodetool {command}; clients in us; read")
+    };
+    for (like, steps, code, words) in [
+        (CASSANDRA, "write; wipe n1; nodetool repair -full -pr; read".to_owned(), 0, ""),
+        (CASSANDRA, "write; wipe n1; nodetool repair; read".to_owned(), 254, "incremental"),
+        (
+            CASSANDRA,
+            "write; wipe n1; nodetool repair --full -local; read".to_owned(),
+            254,
+            "`-local`",
+        ),
+        (CASSANDRA, "stop n1; nodetool repair --full; replace n1".to_owned(), 254, "--force"),
+        (
+            CASSANDRA,
+            "nodetool -h n1 drain; nodetool repair --full --force; replace n1".to_owned(),
+            0,
+            "",
+        ),
+        (CASSANDRA, "nodetool stop n1".to_owned(), 254, "no step has the meaning"),
+        (GROWING, growing("rebuild -- eu"), 0, ""),
+        (GROWING, growing("rebuild us"), 254, "`nodetool rebuild eu`"),
+        (GROWING, growing("rebuild"), 254, "without a source"),
+        (GROWING, growing("-h n4 rebuild eu"), 1, ""),
+    ] {
+        write(&shell, like, &steps);
+        let error = shell.quorate("explain w.toml").ends(code).err;
+        assert!(
+            error.split_whitespace().collect::<Vec<_>>().join(" ").contains(words),
+            "{steps}: {error}"
+        );
+    }
+}
+
+#[test]
+fn a_run_stores_its_own_steps_and_one_of_an_earlier_release_keeps_its_meaning() {
+    let shell = Shell::new();
+    write(&shell, CASSANDRA, "write; wipe n1; nodetool repair --full; read");
+    shell.quorate("run w.toml --seed 1").ends(0);
+    let (run, path) = (shell.only_run(), format!("{}/workload.toml", shell.only_run()));
+    let stored = std::fs::read_to_string(shell.path(&path)).unwrap();
+    assert!(stored.contains("\nrepair all\n") && !stored.contains("nodetool"), "{stored}");
+    shell.write(&path, stored.replace("repair all", "nodetool repair"));
+    shell.quorate(&format!("replay {run}")).ends(0);
+}
+
+#[test]
+fn scylla_repairs_and_cleans_up_where_cassandra_does_not() {
+    let shell = Shell::new();
+    for (size, steps) in [
+        (
+            "rf = 3\nnodes = 4\nsettings = { commitlog_sync = 'batch' }",
+            "write; remove-dead n2; read",
+        ),
+        ("rf = 3\nnodes = 4", "write; add n4; delete; repair; wait 11d; remove n4; read"),
+        (
+            "rf = 'eu=3,us=3'\nsettings = { read = 'LOCAL_QUORUM', write = 'LOCAL_QUORUM' }",
+            "clients in eu; write; add data centre us; rebuild us; clients in us; read",
+        ),
+    ] {
+        for (database, code) in [("cassandra", 1), ("scylla", 0)] {
+            write(&shell, &format!("database = '{database}'\n{size}"), steps);
+            shell.quorate("explain w.toml").ends(code);
+            if code == 0 {
+                shell.quorate("run w.toml --seed 1").ends(0);
+            }
+        }
+    }
+}
+
+#[test]
+fn repairs_that_are_too_far_apart_fail_until_they_have_the_period_of_the_remedy() {
+    let shell = Shell::new();
+    let every = |days: &str| format!("{}repair", format!("repair; wait {days} days; ").repeat(6));
+    let answer = explain(&shell, CASSANDRA, &every("30"));
+    assert_eq!(answer["runbook_is_safe"], false);
+    let days = answer["promise"]["remedy"]
+        .as_str()
+        .unwrap()
+        .split(' ')
+        .find(|word| word.parse::<u8>().is_ok());
+    assert_eq!(explain(&shell, CASSANDRA, &every(days.unwrap()))["runbook_is_safe"], true);
+}
+
+#[test]
+fn the_field_nodes_makes_a_first_change_of_the_factor_a_step() {
+    let shell = Shell::new();
+    for (nodes, code) in [("", 0), ("nodes = 5", 1), ("nodes = 6", 1)] {
+        write(
+            &shell,
+            &format!("database = 'cassandra'\nrf = 5\n{nodes}"),
+            "replication-factor 3; serve 1s",
+        );
+        shell.quorate("explain w.toml").ends(code);
+    }
+}
+
+#[test]
 fn a_runbook_without_steps_is_no_pass() {
     let shell = Shell::new();
     for steps in ["", "# to do", " ;  "] {

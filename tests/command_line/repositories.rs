@@ -285,7 +285,7 @@ fn a_module_has_the_inputs_of_each_of_its_callers() {
 fn pods_have_their_risks_in_any_image_and_never_pass_on_one_volume() {
     for name in ["kafka", "zookeeper", "etcd", "cassandra", "mongo", "redis", "patroni"] {
         let set = format!(
-            "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: db }}\nspec:\n  replicas: 3\n  template:\n    spec:\n      \
+            "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: {name} }}\nspec:\n  replicas: 3\n  template:\n    spec:\n      \
              containers: [{{ image: acme/our-{name}-2 }}]\n"
         );
         let found = open(

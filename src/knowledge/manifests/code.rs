@@ -102,11 +102,8 @@ pub(crate) fn lines(path: &str, text: &str) -> Vec<Line> {
 fn unseen(line: &Tree, driver: &Driver, settings: Settings) -> Unknown {
     let level = settings.first().map_or("", |(_, level)| level);
     let options: Vec<String> = settings.iter().map(|(option, _)| format!("--{option}")).collect();
-    let assumed = format!(
-        "{} uses a stronger level than {level}, which {} may have there",
-        line.origin(),
-        driver.name
-    );
+    let assumed =
+        format!("{} in {} uses a stronger level than {level}", driver.name, line.origin());
     let remedy = format!(
         "set the client's level in that file, use {}, or review it and accept this finding",
         options.join(" and ")

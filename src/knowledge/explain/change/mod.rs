@@ -190,8 +190,20 @@ impl Deployment {
             let added: Vec<usize> = (self.topology.nodes.len()..end.topology.nodes.len()).collect();
             transition.plan(&from, &end.names(&added))
         };
-        let Plan { hazard, steps: plan, summary, runbook } = plan;
+        let Plan { mut hazard, steps: plan, mut summary, runbook } = plan;
         let (weakness, mut notes) = (ends.weakness(), steps.notes(&plan));
+        let least = before.guarantee.promise.condition.min(after.guarantee.promise.condition);
+        if let Some(left) = runbook
+            .as_deref()
+            .filter(|_| summary.is_some())
+            .and_then(|text| runbook::breach(text, least))
+        {
+            (hazard, summary) = (Some(Hazard::new(left.because)), None);
+            notes.push(format!(
+                "The analysis of these steps as a runbook has this remedy: {}.",
+                left.remedy
+            ));
+        }
         if (system.behaviour.rules)(&from).is_some() && to.n() < from.n() {
             notes.push("Afterwards, run `nodetool cleanup` on each node. Otherwise, former owners can bring deleted data back.".to_owned());
         }

@@ -1,11 +1,20 @@
 //! Writes the plan of a change as a workload with a runbook, during all of which clients are served.
 
+use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::runbook::NODES_MAX;
 use quorate_harness::support::wording::capitalised;
 
 use super::state::{State, Transition};
 use crate::databases::settings::DatabaseSettings;
 use crate::explain::step::{Action, Step};
+use crate::workloads::File;
+
+/// What is left of the guarantee under a plan in this form; `None` if that is at least `least`. Unlike the search for steps, the
+/// analysis of runbooks also follows writes that have failed.
+pub(super) fn breach(workload: &str, least: Condition) -> Option<Promise> {
+    let workload = File::parse("".as_ref(), workload).ok()?.to_simulated_spec().ok()?;
+    Some(workload.promise()).filter(|left| left.condition < least)
+}
 
 impl Transition<'_> {
     /// `None` unless the system has rules for runbooks, and a runbook can have its nodes and some of the steps.
