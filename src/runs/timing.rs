@@ -23,7 +23,7 @@ pub(crate) use store::{
     ForbiddenLine, Hang, LastingOutage, MissingWrites, NodeFailure, Remains, Replicas,
     ReplicasByCall, Shortfall, VersionedOp,
 };
-pub use store::{ReplicaComparison, RuleAnswer, StoreEvidence};
+pub use store::{OwnOutcomes, ReplicaComparison, RuleAnswer, StoreEvidence};
 
 /// The number of significant digits that are kept.
 const DIGITS: u8 = 2;

@@ -126,7 +126,7 @@ fn a_rule_judges_its_own_operations_and_never_passes_without_an_answer() {
         "none",
         "run w.toml --store passed",
         0,
-        &["own rule It holds", "rankings are in order"],
+        &["own rule It finds nothing wrong", "`rank` succeeded in", "rankings are in order"],
     );
     with_flaw(
         &shell,

@@ -287,12 +287,12 @@ impl Ended<'_> {
         };
         let mut answer = report.answer();
         if let Some(RuleAnswer::Valid(reason)) = &timing.service.store.rule {
-            let text = if reason.is_empty() {
-                "It holds.".to_owned()
-            } else {
-                format!("It holds: {reason}.")
-            };
-            answer.facts.entry(Rank::Decides, "own rule", &text);
+            let colon = if reason.is_empty() { "" } else { ": " };
+            let mut lines = vec![format!("It finds nothing wrong{colon}{reason}.")];
+            lines.extend(timing.service.store.own_operations.iter().map(|(name, outcomes)| {
+                format!("`{name}` succeeded in {} of {} tries.", outcomes.succeeded, outcomes.sent)
+            }));
+            answer.facts.entry(Rank::Decides, "own rule", &lines.join(" "));
         }
         let mut warnings = Vec::from_iter(checked.cut.map(what_helps));
         if checked.was_stopped && checked.cut.is_none() {

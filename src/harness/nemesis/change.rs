@@ -4,7 +4,7 @@ use quorate_checker::Datum;
 
 use super::directions::Trigger;
 use super::draw::Targets;
-use super::{FaultKind, OwnEffect, StoreEvent};
+use super::{OwnEffect, OwnFault, StoreEvent};
 use crate::protocol::NodeId;
 
 /// One direction of a link: the sender and the receiver.
@@ -79,7 +79,7 @@ pub enum Change {
     Event(StoreEvent),
     /// Begins or ends a fault that the workload defines.
     Own {
-        kind: &'static FaultKind,
+        kind: OwnFault,
         nodes: Vec<NodeId>,
         is_on: bool,
     },
@@ -158,7 +158,7 @@ impl Change {
             | Self::AddMembers(nodes)
             | Self::FillDisks(nodes)
             | Self::FreeDisks(nodes) => nodes,
-            Self::Own { kind, nodes, .. } if kind.is_own_restart() => nodes,
+            Self::Own { kind, nodes, .. } if kind.restarts() => nodes,
             Self::Event(
                 StoreEvent::LoseDisk(node, _)
                 | StoreEvent::ComeBack(node, _)
@@ -224,8 +224,8 @@ impl Change {
                 vec![("replicas", Datum::Int((*count).into()))]
             }
             Self::Event(_) => Vec::new(),
-            Self::Own { kind, nodes: hit, .. } => match kind.own {
-                Some(OwnEffect::Kill(service) | OwnEffect::Pause(service)) => {
+            Self::Own { kind, nodes: hit, .. } => match kind.effect {
+                OwnEffect::Kill(service) | OwnEffect::Pause(service) => {
                     vec![("service", Datum::text(service))]
                 }
                 _ => vec![nodes(hit)],

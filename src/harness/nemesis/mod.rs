@@ -23,7 +23,7 @@ pub use draw::Targets;
 pub use earlier::FaultAction;
 pub use event::{Comeback, StoreEvent};
 pub use faults::{FaultKind, FaultSetting, NodeKind, Part, SettingUnit};
-pub use own::OwnEffect;
+pub use own::{OwnEffect, OwnFault};
 pub use record::{Occurrence, Recording, recorded};
 pub use schedule::{CuedStep, Fault, FaultSchedule, Nemesis};
 pub use words::{targets_in_short, targets_in_words};

@@ -19,6 +19,19 @@ pub enum OwnEffect {
     Cut(&'static str),
 }
 
+/// All that nodes need to know of such a fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OwnFault {
+    pub name: &'static str,
+    pub effect: OwnEffect,
+}
+
+impl OwnFault {
+    pub fn restarts(self) -> bool {
+        self.effect == OwnEffect::Commands { restarts: true }
+    }
+}
+
 /// The kinds of all workloads that this process has read.
 static DEFINED: Mutex<Vec<&'static FaultKind>> = Mutex::new(Vec::new());
 
@@ -38,7 +51,14 @@ impl FaultKind {
             usual,
             changes_state: matches!(effect, OwnEffect::Commands { .. } | OwnEffect::Kill(_)),
             own: Some(effect),
-            draw: |draw| Change::Own { kind: draw.kind, nodes: draw.nodes(), is_on: true },
+            draw: |draw| {
+                let effect = draw.kind.own.expect("only these kinds draw so");
+                Change::Own {
+                    kind: OwnFault { name: draw.kind.name, effect },
+                    nodes: draw.nodes(),
+                    is_on: true,
+                }
+            },
             ..Self::BASE_OF_SERVERS
         }
     }

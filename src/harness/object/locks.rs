@@ -70,6 +70,11 @@ pub(super) const LEASE: ObjectKind = ObjectKind {
     relies_on: Some(Condition::Linearizable),
     requirements: &[
         HANDED_OVER,
+        // The model lets a lease expire at any time, so one that is granted to everybody would pass.
+        Requirement::Somewhere(
+            |ops| ops.iter().any(|op| op.function == "acquire" && op.is_rejected()),
+            "no acquire was rejected, so no lease was seen to exclude another client",
+        ),
         Requirement::Somewhere(has_late_write, "no client wrote with an expired lease"),
     ],
     words: Words::BASE,

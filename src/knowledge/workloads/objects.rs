@@ -132,6 +132,12 @@ pub(super) fn default_mix(object: Object) -> Mix {
     Mix { read: (object.kind().functions.len() > 1).into(), write: 1, cas: 0 }
 }
 
+/// The names that `mix` can have for an object.
+fn weighted(object: Object) -> Vec<&'static str> {
+    let functions = weights(object, Mix { read: 0, write: 0, cas: 0 }).map(|(name, _)| name);
+    functions.chain((object == Object::Register).then_some("delete")).collect()
+}
+
 /// The weights of the functions.
 pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mix, WorkloadError> {
     type Weights = SortedMap<String, i64>;
@@ -156,10 +162,22 @@ pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mi
     {
         return wrong(format!("{name} = {weight}; expected a weight from 0 to 1000"));
     }
-    let known =
-        [&functions[..], if object == Object::Register { &["delete"] } else { &[] }].concat();
+    let known = weighted(object);
     let foreign = said.iter().find(|(name, _)| !known.contains(&name.as_str()));
     if let Some((name, weight)) = foreign {
+        // In a file with several objects, the weights may be those of another one.
+        let is_meant =
+            |other: Object| said.iter().all(|(name, _)| weighted(other).contains(&name.as_str()));
+        let spec = traits
+            .real
+            .as_ref()
+            .map(|real| &real.spec)
+            .filter(|spec| spec.stated(object).is_some());
+        if spec.is_some_and(|spec| {
+            Object::ALL.into_iter().any(|other| spec.stated(other).is_some() && is_meant(other))
+        }) {
+            return Ok(default_mix(object));
+        }
         return wrong(format!(
             "{name} = {weight}, but a {} has no such function; expected {}",
             object.name(),

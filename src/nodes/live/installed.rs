@@ -477,7 +477,7 @@ impl Hosts for Installed {
                 each(nodes, |id| self.plan_damage(*id, damage.clone()))
             }
             Change::Event(event) => self.undergo(*event)?,
-            Change::Own { kind, nodes, is_on } => self.apply_own(kind, nodes, *is_on)?,
+            Change::Own { kind, nodes, is_on } => self.apply_own(*kind, nodes, *is_on)?,
             Change::Maintain(nodes, Maintenance::Compact) if self.real.system.upkeep.is_some() => {
                 self.assign(upkeep::Task::Compact(nodes.clone()));
                 true

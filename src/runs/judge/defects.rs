@@ -91,12 +91,19 @@ fn unjudged(workload: &RunSpec, run: &Run) -> Option<String> {
     match &store.rule {
         Some(RuleAnswer::Unknown(why)) => Some(why.clone()),
         None => Some("the rule was not asked".to_owned()),
-        Some(_) => rule.operations.iter().find_map(|name| match store.own_operations.get(name) {
-            None => Some(format!("no `{name}` was sent, so the rule had none to judge")),
-            Some(error) => Some(format!(
-                "no `{name}` succeeded, so the rule had none to judge; the last one got `{}`",
-                escape::line((*error)?)
-            )),
+        Some(_) => rule.operations.iter().find_map(|name| {
+            let Some(outcomes) = store.own_operations.get(name) else {
+                return Some(format!("no `{name}` was sent, so the rule had none to judge"));
+            };
+            let which = match (outcomes.succeeded, outcomes.has_failed_finally) {
+                (0, _) => "",
+                (_, true) => "final ",
+                _ => return None,
+            };
+            Some(format!(
+                "no {which}`{name}` succeeded, so the rule had none to judge; the last one got `{}`",
+                escape::line(outcomes.last_error.unwrap_or("no answer"))
+            ))
         }),
     }
 }

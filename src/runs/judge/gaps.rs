@@ -3,7 +3,7 @@
 use quorate_checker::{Gap, Verdict};
 use quorate_harness::client::Action;
 use quorate_harness::generator::Mix;
-use quorate_harness::nemesis::{Cue, FaultKind, FaultSchedule, Part};
+use quorate_harness::nemesis::{Cue, FaultKind, FaultSchedule, OwnEffect, Part};
 use quorate_harness::object::ObjectOp;
 use quorate_harness::program::Interface;
 use quorate_harness::support::escape;
@@ -359,6 +359,10 @@ impl Witnesses<'_> {
             _ if self.workload.nemesis.iter().any(is_timed) => {
                 "the file or the line never appeared while the crash waited for it; check it, or raise `duration`"
             }
+            _ if matches!(kind.own, Some(OwnEffect::Commands { .. })) => {
+                "its command `start` failed, as the warning says; correct it in [server.faults]"
+            }
+            _ if kind.own.is_some() => "its service was not running, or no node talked to it",
             _ if kind.maintenance.is_some()
                 || FaultKind::STORE_EVENTS.contains(&kind)
                 || *kind == FaultKind::REMOVE_MEMBER =>

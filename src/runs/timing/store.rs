@@ -65,8 +65,8 @@ pub struct StoreEvidence {
     /// `None` unless the store keeps siblings.
     pub(crate) siblings: Option<siblings::Verdict>,
     pub(crate) hang: Option<Hang>,
-    /// By operation of a rule of the user, its last error; `None` once it has succeeded.
-    pub(crate) own_operations: BTreeMap<&'static str, Option<&'static str>>,
+    /// By operation of a rule of the user.
+    pub own_operations: BTreeMap<&'static str, OwnOutcomes>,
     /// Whether the time was up before all its final operations had been tried.
     pub(crate) lacks_final_own: bool,
     /// What that rule has answered; `None` if it was not asked.
@@ -115,6 +115,16 @@ pub(crate) struct Shortfall {
     /// Whether enough nodes ran, but were cut off.
     pub(crate) needs_partition: bool,
     pub(crate) count: u64,
+}
+
+/// What has become of the operations of one name that a rule of the user has asked for.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct OwnOutcomes {
+    pub sent: u64,
+    pub succeeded: u64,
+    pub(crate) last_error: Option<&'static str>,
+    /// Whether it is a final operation, and has never succeeded as such.
+    pub(crate) has_failed_finally: bool,
 }
 
 /// The verdict of a rule of the user. Each has its reason as a clause.

@@ -95,8 +95,7 @@ fn mistakes_name_their_line_and_the_remedy() {
         ("url = \"tcp://a:1\"", "expected --client"),
         ("url = \"tcp://a\"\nclient = \"c\"", "HOST:PORT"),
         ("name = \"etcd\"\nclient = \"c\"\npromise = \"eventual\"", "only applies to tcp://"),
-        ("name = \"etcd\"\nclient = \"c\"\n[clients]\nobject = \"lease\"", "only reads, writes"),
-        ("name = \"kafka\"\nclient = \"c\"", "only reads, writes"),
+        ("name = \"etcd\"\nclient = \"c\"\nvalue_size = 100", "no client program gets it"),
     ] {
         let error = resolved(&format!("[system]\n{text}")).expect_err(text);
         assert!(error.contains(expected), "{text}: {error}");

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::time::{Duration, Instant};
 
-use quorate_harness::nemesis::{FaultKind, OwnEffect};
+use quorate_harness::nemesis::{OwnEffect, OwnFault};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::world::{LiveError, each};
@@ -24,7 +24,7 @@ const RETRY_EVERY: Duration = Duration::from_millis(250);
 /// A fault of the user on one node.
 #[derive(Debug)]
 pub(super) struct InForce {
-    kind: &'static FaultKind,
+    kind: OwnFault,
     node: NodeId,
     step: Step,
     has_taken_effect: Flag,
@@ -61,12 +61,12 @@ impl Installed {
     /// Begins or ends a fault. False if that changes nothing.
     pub(super) fn apply_own(
         &mut self,
-        kind: &'static FaultKind,
+        kind: OwnFault,
         nodes: &[NodeId],
         is_on: bool,
     ) -> Result<bool, LiveError> {
-        let name = match kind.own {
-            Some(OwnEffect::Kill(name) | OwnEffect::Pause(name) | OwnEffect::Cut(name)) => name,
+        let name = match kind.effect {
+            OwnEffect::Kill(name) | OwnEffect::Pause(name) | OwnEffect::Cut(name) => name,
             _ if is_on => return Ok(each(nodes, |node| self.begin_own(kind, *node))),
             _ => {
                 let ended = self
@@ -81,13 +81,11 @@ impl Installed {
             return Ok(false);
         };
         let service = &mut self.services[place];
-        match (kind.own, is_on) {
-            (Some(OwnEffect::Kill(_)), true) => Ok(service.kill()),
-            (Some(OwnEffect::Kill(_)), false) => self.launch_service(place),
-            (Some(OwnEffect::Pause(_)), true) => {
-                Ok(service.process.as_mut().is_some_and(Process::pause))
-            }
-            (Some(OwnEffect::Pause(_)), false) => {
+        match (kind.effect, is_on) {
+            (OwnEffect::Kill(_), true) => Ok(service.kill()),
+            (OwnEffect::Kill(_), false) => self.launch_service(place),
+            (OwnEffect::Pause(_), true) => Ok(service.process.as_mut().is_some_and(Process::pause)),
+            (OwnEffect::Pause(_), false) => {
                 Ok(service.process.as_mut().is_some_and(Process::resume))
             }
             _ => {
@@ -98,12 +96,12 @@ impl Installed {
     }
 
     /// False if the node is down, or still has this fault.
-    fn begin_own(&mut self, kind: &'static FaultKind, node: NodeId) -> bool {
+    fn begin_own(&mut self, kind: OwnFault, node: NodeId) -> bool {
         let has_it = self.own_faults.iter().any(|fault| (fault.kind, fault.node) == (kind, node));
         if has_it || self.nodes[usize::from(node)].running.is_empty() {
             return false;
         }
-        self.lifecycle(node).may_exit |= kind.is_own_restart();
+        self.lifecycle(node).may_exit |= kind.restarts();
         let (step, has_taken_effect) =
             (Step::Starting(self.run_own(kind, node, "start")), self.confirmations.expect_flag());
         self.own_faults.push(InForce { kind, node, step, has_taken_effect, over_since: None });
@@ -111,7 +109,7 @@ impl Installed {
     }
 
     /// A command that the fault lacks succeeds at once.
-    fn run_own(&self, kind: &FaultKind, node: NodeId, field: &str) -> Receiver<Result<(), String>> {
+    fn run_own(&self, kind: OwnFault, node: NodeId, field: &str) -> Receiver<Result<(), String>> {
         self.health_checks.answer(
             run_command(&self.cluster, node, command_of("faults", kind.name, field)),
             COMMAND_MAX,
@@ -123,13 +121,13 @@ impl Installed {
         for mut fault in std::mem::take(&mut self.own_faults) {
             if self.advance_own(&mut fault)? {
                 self.own_faults.push(fault);
-            } else if fault.kind.is_own_restart() {
+            } else if fault.kind.restarts() {
                 self.start(fault.node)?;
             }
         }
         for id in self.cluster.ids() {
             self.lifecycle(id).may_exit =
-                self.own_faults.iter().any(|fault| fault.node == id && fault.kind.is_own_restart());
+                self.own_faults.iter().any(|fault| fault.node == id && fault.kind.restarts());
         }
         Ok(())
     }
@@ -143,14 +141,14 @@ impl Installed {
                     None => return Ok(true),
                     Some(Ok(())) => fault.has_taken_effect.set(),
                     Some(Err(why)) => {
-                        warn_once(&format!("the fault {} did not begin: {why}", kind.name))
+                        warn_once(&format!("the fault {} did not begin: {why}", kind.name));
                     }
                 }
                 // Even a command that has failed may have done a part of its work, so `end` follows it.
                 fault.step = Step::Waiting(Instant::now());
             }
             Step::Waiting(until) if over_since.is_some() && Instant::now() >= *until => {
-                if kind.is_own_restart() {
+                if kind.restarts() {
                     self.kill(node, false);
                 }
                 fault.step = Step::Ending(self.run_own(kind, node, "end"));

@@ -51,10 +51,11 @@ impl<W: AnyWorld> Runner<'_, W> {
             outcome.and_then(|outcome| outcome.answer).map_or(Datum::Int(value), |answer| *answer);
         self.recorder.own(now, (process, kind), (name, operation.key, value), error)?;
         if response.is_some() {
-            let last_error =
-                self.evidence.timing.service.store.own_operations.entry(name).or_insert(error);
-            // One success is enough.
-            *last_error = last_error.and(error);
+            let outcomes =
+                self.evidence.timing.service.store.own_operations.entry(name).or_default();
+            outcomes.sent += 1;
+            outcomes.succeeded += u64::from(kind == EventKind::Ok);
+            outcomes.last_error = error.or(outcomes.last_error);
         }
         Ok(kind)
     }
@@ -105,7 +106,18 @@ impl<W: AnyWorld> Runner<'_, W> {
             value: self.clients.ops.cast_signed(),
         };
         let until = self.world.now().saturating_add(self.workload.clients.restart_timeout);
+        let (names, before) = (
+            rule.operations[places].to_vec(),
+            self.evidence.timing.service.store.own_operations.clone(),
+        );
         self.carry_out(&mut phase, until, watch)?;
+        for name in names {
+            if let Some(outcomes) = self.evidence.timing.service.store.own_operations.get_mut(name)
+            {
+                outcomes.has_failed_finally =
+                    outcomes.succeeded == before.get(name).map_or(0, |earlier| earlier.succeeded);
+            }
+        }
         let is_complete = phase.done.iter().all(|(done, _)| *done == phase.all.len());
         self.evidence.timing.service.store.lacks_final_own = !is_complete;
         self.drain(watch)

@@ -240,6 +240,7 @@ fn finished(
         dir.save_failure(&summary.headline.text, &evidence)?;
     } else if row.inconclusive.is_some()
         && !was_stopped
+        && !cancel.is_requested()
         && workload.has_declared_guarantee()
         && let Some((text, _)) = timing.service.frequent_errors().first()
     {

@@ -91,7 +91,7 @@ impl Reach {
                 | StoreEvent::RemoveDead(_)
                 | StoreEvent::Join { .. },
             ) => return None,
-            Change::Own { kind, .. } if kind.is_own_restart() => return None,
+            Change::Own { kind, .. } if kind.restarts() => return None,
             Change::SlowLinks { .. }
             | Change::Own { .. }
             | Change::SetClocks(_)
