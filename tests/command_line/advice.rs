@@ -138,3 +138,10 @@ fn clients_in_one_data_centre_get_a_level_that_needs_no_other() {
         "{answer}"
     );
 }
+
+#[test]
+fn the_command_after_a_refused_restart_keeps_acknowledged_writes() {
+    let (shell, call) = (Shell::new(), "explain kafka --rf 3 --min-insync 3 --acks all --restart");
+    let (_, next) = suggestion(call, &shell.quorate(call).ends(1));
+    assert!(!pasted(&shell, &next).ends(0).out.contains("can lose acknowledged writes"), "{next}");
+}

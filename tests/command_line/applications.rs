@@ -180,6 +180,7 @@ fn the_files_of_the_cluster_are_understood_or_named() {
             "Orders.java:2",
         ),
         ("shop/orders.go", "// gocql.One is too weak\nquery.Consistency(gocql.Quorum)", 0, ""),
+        ("load", "cqlsh east1 -e 'CONSISTENCY ONE; COPY shop.orders FROM STDIN'", 2, "load:1"),
         ("shop/orders_test.go", "query.Consistency(gocql.One)", 0, ""),
     ] {
         let shell = cassandra(&["east"], "");
@@ -328,7 +329,8 @@ fn a_repository_passes_once_it_has_its_fixes_and_new_replicas_come_with_a_repair
             }
             // The driver has one level for both, so options stand for the code that would set each.
             for (side, own) in ["read", "write"].into_iter().flat_map(|side| {
-                ["ONE", "LOCAL_ONE", "TWO", "LOCAL_QUORUM", "QUORUM"].map(|own| (side, own))
+                ["ONE", "LOCAL_ONE", "TWO", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM"]
+                    .map(|own| (side, own))
             }) {
                 if [": ", ", and "]
                     .iter()
@@ -398,6 +400,14 @@ fn no_assumed_topic_or_level_decides_while_code_shows_a_real_one() {
         ("KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'", "notes.md", String::new(), 2, "topics"),
         (SAFE, "send.py", "KafkaProducer(acks=1)".to_owned(), 2, "send.py:1"),
         (SAFE, "send.py", "KafkaProducer(acks=-1)".to_owned(), 0, ""),
+        (
+            SAFE,
+            "send.py",
+            "from kafka import KafkaProducer\nKafkaProducer()".to_owned(),
+            2,
+            "send.py:1",
+        ),
+        (SAFE, "Send.java", "// kafka\nall.put(ACKS_CONFIG, chosen);".to_owned(), 2, "Send.java:2"),
     ] {
         let shell = kafka(settings);
         shell.write(path, &text);

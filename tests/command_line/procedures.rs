@@ -115,6 +115,7 @@ fn a_command_of_nodetool_has_the_meaning_of_the_vendor_or_is_refused() {
             0,
             "",
         ),
+        (CASSANDRA, "ssh n1 sudo /opt/bin/nodetool drain; start n1".to_owned(), 0, ""),
         (CASSANDRA, "nodetool stop n1".to_owned(), 254, "no step has the meaning"),
         (GROWING, growing("rebuild -- eu"), 0, ""),
         (GROWING, growing("rebuild us"), 254, "`nodetool rebuild eu`"),

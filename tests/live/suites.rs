@@ -259,11 +259,13 @@ mod slowly {
             .unwrap()
             .flatten()
             .map(|entry| entry.path());
-        for saved in
-            findings.filter(|path| path.extension().is_some_and(|extension| extension == "toml"))
-        {
-            assert!(!fs::read_to_string(saved).unwrap().contains("fault = \"kill-storage\""));
-        }
+        // Only the first finding of a run is shrunk.
+        let saved =
+            findings.filter(|path| path.extension().is_some_and(|extension| extension == "toml"));
+        let mut texts = saved.map(|path| fs::read_to_string(path).unwrap());
+        assert!(texts.any(
+            |text| text.matches("fault = ").count() == 1 && text.contains("fault = \"drain\"")
+        ));
     }
 
     #[test]

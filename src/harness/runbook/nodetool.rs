@@ -25,9 +25,8 @@ struct Command {
     harmless: [&'static str; 2],
 }
 
-const COMMANDS: [Command; 9] = [
+const COMMANDS: [Command; 8] = [
     Command { name: "cleanup", step: "cleanup", reach: Reach::Any, harmless: ["", "-j --jobs"] },
-    Command { name: "cluster repair", step: "repair all", reach: Reach::Any, harmless: ["", ""] },
     Command {
         name: "compact",
         step: "compact",
@@ -41,12 +40,7 @@ const COMMANDS: [Command; 9] = [
         harmless: ["-f --force", ""],
     },
     Command { name: "drain", step: "stop", reach: Reach::One, harmless: ["", ""] },
-    Command {
-        name: "rebuild",
-        step: "rebuild",
-        reach: Reach::Any,
-        harmless: ["", "-ks --keyspace"],
-    },
+    Command { name: "rebuild", step: "rebuild", reach: Reach::Any, harmless: ["", ""] },
     Command { name: "removenode", step: "remove-dead", reach: Reach::Any, harmless: ["", ""] },
     Command {
         name: "repair",
@@ -73,6 +67,7 @@ fn is_node(word: &str) -> bool {
 struct Line<'w> {
     command: Option<&'static Command>,
     host: Option<&'w str>,
+    keyspace: Option<&'w str>,
     flags: Vec<&'w str>,
     arguments: Vec<&'w str>,
 }
@@ -88,16 +83,13 @@ impl<'w> Line<'w> {
                 _ if has("-h --host", word) => line.host = Some(value()?),
                 _ if has(LOGIN, word) => drop(value()?),
                 None => {
-                    let name = if word == "cluster" {
-                        format!("cluster {}", value()?)
-                    } else {
-                        word.to_owned()
-                    };
+                    let name = word;
                     line.command = Some(COMMANDS.iter().find(|command| command.name == name).ok_or_else(|| {
                         format!("no step has the meaning of `nodetool {name}`; expected {}, or a step without `nodetool`", list(&COMMANDS.map(|command| command.name)))
                     })?);
                 }
                 Some(command) if has(command.harmless[0], word) => line.flags.push(word),
+                Some(_) if has("-ks --keyspace", word) => line.keyspace = Some(value()?),
                 Some(command) if has(command.harmless[1], word) => drop(value()?),
                 Some(Command { name, step, .. }) if word.starts_with('-') => {
                     let step = step.split(' ').next().unwrap_or_default();
@@ -111,6 +103,35 @@ impl<'w> Line<'w> {
         Ok(line)
     }
 
+    /// A runbook is about one keyspace of an application, with all its tables, and each step ends before the next begins.
+    fn check_scope(&self, name: &str) -> Result<(), String> {
+        let is_plain = |word: &&str| {
+            word.chars().all(|letter| letter.is_alphanumeric() || "_-.".contains(letter))
+        };
+        if let Some(word) = self.arguments.iter().copied().find(|word| !is_plain(word)) {
+            return Err(format!(
+                "`{word}` means something to the shell; expected only the command, which must end before the next step"
+            ));
+        }
+        let mut names = self
+            .arguments
+            .iter()
+            .copied()
+            .filter(|word| !is_node(word) && name != "rebuild")
+            .chain(self.keyspace);
+        match (names.next(), names.next()) {
+            (Some(keyspace), _) if keyspace == "system" || keyspace.starts_with("system_") => {
+                Err(format!(
+                    "{keyspace} has no data of an application; expected the keyspace that the runbook is about, or none"
+                ))
+            }
+            (_, Some(table)) => {
+                Err(format!("naming {table} leaves out other tables; expected at most a keyspace"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn has_flag(&self, names: &str) -> bool {
         self.flags.iter().any(|flag| has(names, flag))
     }
@@ -121,7 +142,7 @@ pub(super) fn step(words: &[&str]) -> Result<String, String> {
     let end = words.iter().position(|word| *word == "while").unwrap_or(words.len());
     let line = Line::read(&words[..end])?;
     let Command { name, step, reach, .. } = *line.command.ok_or("`nodetool` lacks its command")?;
-    // Other arguments are keyspaces and tables.
+    line.check_scope(name)?;
     let node = line.host.or(line.arguments.iter().copied().find(|word| is_node(word)));
     let text = match (name, node, &line.arguments[..]) {
         ("repair", ..) if !line.has_flag("-full --full") => {
@@ -129,7 +150,6 @@ pub(super) fn step(words: &[&str]) -> Result<String, String> {
                         Scylla's skips tablets. Expected `nodetool repair --full`, or the step `repair`".to_owned());
         }
         ("repair", None, _) if line.has_flag("-force --force") => "repair".to_owned(),
-        ("cluster repair", ..) => step.to_owned(),
         ("removenode", _, [dead]) => format!("{step} {dead}"),
         ("removenode", ..) => {
             return Err(
@@ -188,7 +208,17 @@ mod tests {
                 of(&format!("{text} while serving")),
                 Ok(format!("{expected} while serving"))
             );
-            let other = ["-local", "-dc eu", "-st 0", "--skip-flush"].choose(rng).unwrap();
+            let other = [
+                "-local",
+                "-dc eu",
+                "-st 0",
+                "--skip-flush",
+                "&",
+                "-ks system_auth",
+                "shop orders",
+            ]
+            .choose(rng)
+            .unwrap();
             assert!(of(&format!("{text} {other}")).is_err(), "{text} {other}");
         }
     }

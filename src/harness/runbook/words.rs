@@ -74,8 +74,13 @@ fn split(text: &str) -> impl Iterator<Item = &str> {
 /// The step that a command of the vendor stands for; `None` if the text is no such command.
 pub(super) fn of_vendor(text: &str) -> Option<Result<String, String>> {
     let text = text.to_lowercase();
-    match &split(&text).collect::<Vec<_>>()[..] {
-        ["nodetool", rest @ ..] => Some(super::nodetool::step(rest)),
+    let words: Vec<&str> = split(&text).filter(|word| *word != "sudo").collect();
+    let is_program = |word: &str| word.rsplit('/').next() == Some("nodetool");
+    match words[..] {
+        [program, ref rest @ ..] if is_program(program) => Some(super::nodetool::step(rest)),
+        ["ssh", host, program, ref rest @ ..] if is_program(program) => {
+            Some(super::nodetool::step(&[&["-h", host], rest].concat()))
+        }
         _ => None,
     }
 }

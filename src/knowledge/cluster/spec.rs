@@ -73,6 +73,7 @@ pub struct Programs {
 
 /// How clients talk to the nodes, besides their modes.
 #[derive(Debug, Clone, Default, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub struct ClientOptions {
     /// Whether clients are timed, so that they must send nothing but their operations.
     pub is_timed: bool,

@@ -227,10 +227,11 @@ impl Search<'_> {
             for choice in robust.into_iter().chain(fragile) {
                 let Some(left) = effort.checked_sub(cost) else { break };
                 effort = left;
-                if deployment
-                    .answer(dataset, &choice, self.question)
-                    .is_ok_and(|it| required.unmet(&it).is_empty())
-                {
+                // A restart requires no durability, but is no reason to give it up.
+                let may_lose = self.asked.requirements.is_some() || worst.answer.loses_writes();
+                if deployment.answer(dataset, &choice, self.question).is_ok_and(|it| {
+                    required.unmet(&it).is_empty() && (may_lose || !it.loses_writes())
+                }) {
                     effort = effort.saturating_sub(cost * COST_OF_GATE * COST_OF_GATE);
                     if let found @ Some(_) = self
                         .completed(Proposal { settings: choice.changes_from(&own), ..base.clone() })

@@ -146,9 +146,9 @@ impl Events<'_> {
             .find(|(unit, _)| 2 * unit < grace)?;
         let period = grace * 7 / 10 / unit * unit;
         let mut edits = Edits::default();
-        for step in waits.iter().filter(|step| !step.serves && step.duration / period < REPAIRS_MAX)
-        {
-            let wait = |time: Nanos| format!("wait {}ms", time / MILLISECOND);
+        for step in waits.iter().filter(|step| step.duration / period < REPAIRS_MAX) {
+            let verb = if step.serves { "serve" } else { "wait" };
+            let wait = |time: Nanos| format!("{verb} {}ms", time / MILLISECOND);
             let rounds =
                 (0..step.duration / period).flat_map(|_| [wait(period), "repair".to_owned()]);
             let edit = Edit {

@@ -24,7 +24,7 @@ pub(crate) struct Driver {
 
 /// A line that a database cares about.
 #[derive(Debug, Clone)]
-pub(crate) struct Line {
+pub(crate) struct Found {
     /// Those of the database.
     pub(crate) words: &'static [&'static str],
     pub(crate) line: Tree,
@@ -68,7 +68,7 @@ fn is_comment(line: &Tree) -> bool {
 }
 
 /// The lines of a file that some database cares about.
-pub(crate) fn lines(path: &str, text: &str) -> Vec<Line> {
+pub(crate) fn lines(path: &str, text: &str) -> Vec<Found> {
     let (lower, mut all) = (text.to_ascii_lowercase(), Vec::new());
     let is_named = |manifests: &&Manifests| {
         manifests.words.iter().chain(manifests.driver_words).any(|word| lower.contains(word))
@@ -77,7 +77,7 @@ pub(crate) fn lines(path: &str, text: &str) -> Vec<Line> {
         let lines: Vec<Tree> =
             Tree::of_file(path, text).lines().filter(|line| !is_comment(line)).collect();
         let found = lines.iter().filter(|line| is_in_code(line.text()));
-        all.extend(found.map(|line| Line { words, line: line.clone(), of_driver: None }));
+        all.extend(found.map(|line| Found { words, line: line.clone(), of_driver: None }));
         let compacted: Vec<String> =
             lines.iter().filter(|_| !drivers.is_empty()).map(|line| compact(line.text())).collect();
         for driver in *drivers {
@@ -89,7 +89,7 @@ pub(crate) fn lines(path: &str, text: &str) -> Vec<Line> {
             };
             let of_driver = (driver.unseen)(&compacted.join("\n"))
                 .map(|settings| unseen(&lines[place], driver, settings));
-            all.extend(of_driver.map(|unknown| Line {
+            all.extend(of_driver.map(|unknown| Found {
                 words,
                 line: lines[place].clone(),
                 of_driver: Some(unknown),

@@ -381,7 +381,7 @@ pub(crate) struct Input {
     /// Whether renderers may download charts and bases.
     pub(crate) may_fetch: bool,
     /// What [`code::lines`] has found in the folder.
-    pub(crate) code: Vec<code::Line>,
+    pub(crate) code: Vec<code::Found>,
 }
 
 /// Why a file or a folder is part of no cluster that is checked.
@@ -442,7 +442,7 @@ pub(crate) fn may_hold_cluster(text: &str) -> bool {
 pub(crate) fn survey(texts: BTreeMap<String, String>, mut input: Input) -> Survey {
     let mut code = std::mem::take(&mut input.code);
     let repository = Repository::new(texts, input);
-    code.retain(|code::Line { line, .. }| !repository.is_of_tests(&line.path));
+    code.retain(|code::Found { line, .. }| !repository.is_of_tests(&line.path));
     let mut clusters: Vec<Cluster> = all().flat_map(|it| (it.clusters)(&repository)).collect();
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
@@ -454,7 +454,7 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, mut input: Input) -> Surve
         clusters.is_empty() && repository.unread.is_empty(),
     ));
     // A reader has understood the files that are used by now.
-    code.retain(|code::Line { line, .. }| !repository.is_used(&line.path));
+    code.retain(|code::Found { line, .. }| !repository.is_used(&line.path));
     add_clients(&repository, &mut clusters, &clients, &code);
     for cluster in &mut clusters {
         heed_local_volumes(&repository, cluster);
@@ -514,7 +514,7 @@ fn add_clients(
     repository: &Repository,
     clusters: &mut [Cluster],
     clients: &[&Setting],
-    code: &[code::Line],
+    code: &[code::Found],
 ) {
     for manifests in all() {
         let is_own = |deployment: &Deployment| {
@@ -577,7 +577,7 @@ fn add_clients(
         }
         let real: Vec<_> = places.iter().filter(|(place, _)| !clusters[*place].is_single).collect();
         let mut seen = SortedSet::new();
-        for code::Line { line, of_driver, .. } in
+        for code::Found { line, of_driver, .. } in
             code.iter().filter(|found| found.words == manifests.words)
         {
             for (place, _) in closest(line, real.iter().copied(), |(_, it)| it) {

@@ -399,8 +399,8 @@ fn interface(
     settings: &NamedSettings,
     own_operations: &[&'static str],
 ) -> Resolved<ServerInterface> {
-    let has_client_program = spec.clients.program.is_some();
     const WAYS: [&str; 3] = ["server.http", "server.protocol", "server.client"];
+    let has_client_program = spec.clients.program.is_some();
     let given: Vec<&str> = WAYS.into_iter().filter(|name| file.place(name).is_some()).collect();
     if given.len() > 1 || given.is_empty() && !has_client_program {
         let field = given.get(1).map_or("client", |name| name.trim_start_matches("server."));

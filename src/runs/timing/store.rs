@@ -18,6 +18,7 @@ use crate::siblings;
 
 /// The evidence of a run that its values do not carry.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub struct StoreEvidence {
     /// The first contradiction of each register, in the order of their occurrence.
     pub(crate) contradictions: Vec<Contradiction>,

@@ -21,7 +21,8 @@ fn any_json() -> impl Strategy<Value = Json> {
 fn every_operation_that_is_drawn_has_a_call_with_all_its_arguments() {
     for object in Object::ALL {
         for action in [Action::read_of(object), Action::write_of(object, 1)] {
-            let call = Call::find(object.kind().calls, action).expect(object.name());
+            let call = Call::find(object.kind().calls, action)
+                .unwrap_or_else(|| panic!("{}", object.name()));
             let arguments = call.arguments_of(object, Operation { key: 3, action });
             assert!(arguments.iter().all(|(_, value)| !value.is_null()), "{call:?}");
         }

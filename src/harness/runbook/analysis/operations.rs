@@ -200,7 +200,9 @@ impl<'r> Walk<'r, '_> {
             } else {
                 self.holders(&self.single_replicas())
             };
-            reached.into_iter().for_each(|copies| self.add_delete(step, copies, true));
+            for copies in reached {
+                self.add_delete(step, copies, true);
+            }
         }
         for key in self.keys.clone() {
             let holders = self.state.ring.replicas(key).intersection(self.state.connected());

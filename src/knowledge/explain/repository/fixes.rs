@@ -175,6 +175,16 @@ fn sizes(system: &System, deployment: &Deployment) -> [Vec<Edit>; 2] {
 fn settings(deployment: &Deployment) -> Vec<Edit> {
     let Ok(config) = deployment.config(&deployment.datasets[0]) else { return Vec::new() };
     let Ok(choice) = config.choice() else { return Vec::new() };
+    // Such a level needs other statements in the application, so it comes last.
+    let is_of_transactions = |value: Value| {
+        let (has_transactions, mut all) =
+            (choice.system.behaviour.has_transactions, choice.system.settings.iter().enumerate());
+        !has_transactions(&choice)
+            && all.any(|(index, setting)| {
+                setting.values(choice.n()).any(|own| own == value)
+                    && has_transactions(&choice.with(index, value))
+            })
+    };
     let mut all = Vec::new();
     for (index, (setting, own)) in choice.system.settings.iter().zip(&choice.values).enumerate() {
         let values: Vec<Value> = setting.values(choice.n()).collect();
@@ -185,7 +195,10 @@ fn settings(deployment: &Deployment) -> Vec<Edit> {
         let others =
             values.into_iter().enumerate().filter(|(_, value)| value != own && is_settable);
         all.extend(others.map(|(other, value)| {
-            ((other < place, other.abs_diff(place)), Edit::Set(index, value))
+            (
+                (is_of_transactions(value), other < place, other.abs_diff(place)),
+                Edit::Set(index, value),
+            )
         }));
     }
     all.stable_sort_by_key(|(distance, _)| *distance);

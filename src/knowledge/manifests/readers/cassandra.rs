@@ -30,7 +30,7 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             && name.to_ascii_lowercase().contains("consistency")
     },
     add_clients: clients::add,
-    driver_words: &["gocql", "cqlsession", "cqltemplate"],
+    driver_words: &["gocql", "cqlsession", "cqltemplate", "cqlsh", "xandra"],
     drivers: &code::DRIVERS,
     of_property,
     is_in_code: code::is_in_code,

@@ -28,6 +28,7 @@ const RETURN_MAX: Duration = Duration::from_secs(60);
 
 /// What is under way on a node.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct Lifecycle {
     shutdown: Option<Shutdown>,
     timed_kill: Option<TimedKill>,

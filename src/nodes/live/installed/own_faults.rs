@@ -67,8 +67,10 @@ impl Installed {
     ) -> Result<bool, LiveError> {
         let name = match kind.effect {
             OwnEffect::Kill(name) | OwnEffect::Pause(name) | OwnEffect::Cut(name) => name,
-            _ if is_on => return Ok(each(nodes, |node| self.begin_own(kind, *node))),
-            _ => {
+            OwnEffect::Commands { .. } if is_on => {
+                return Ok(each(nodes, |node| self.begin_own(kind, *node)));
+            }
+            OwnEffect::Commands { .. } => {
                 let ended = self
                     .own_faults
                     .iter_mut()

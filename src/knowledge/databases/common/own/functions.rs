@@ -119,7 +119,7 @@ impl Message {
             {
                 warn_once(
                     "a read has returned an array; if these are siblings, declare versions = \"vector-clocks\" in [server.quorums]",
-                )
+                );
             }
             _ => {}
         }

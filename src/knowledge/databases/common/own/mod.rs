@@ -79,7 +79,7 @@ static KINDS: LazyLock<Vec<Own>> = LazyLock::new(|| {
         if let Some((read, write)) = modes {
             (reads, writes) = (only(reads, read), only(writes, write));
         }
-        Own { protocol: Some(name), facts: SystemInfo { reads, writes, errors, objects, ..FACTS } }
+        Own { protocol: Some(name), facts: SystemInfo { objects, reads, writes, errors, ..FACTS } }
     });
     plain.into_iter().chain(compatible).collect()
 });

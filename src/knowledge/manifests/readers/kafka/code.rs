@@ -54,7 +54,12 @@ pub(super) fn acks(line: &str) -> Option<&'static str> {
     ];
     // Without its sign, -1 would look like 1.
     let line = letters(&line.replace("-1", "all"));
-    NAMES.into_iter().find(|(_, names)| names.iter().any(|name| line.contains(name))).map(|it| it.0)
+    let named = NAMES.into_iter().find(|(_, names)| names.iter().any(|name| line.contains(name)));
+    // A variable may have any value.
+    let is_open = line
+        .split_once("acksconfig")
+        .is_some_and(|(_, value)| !value.is_empty() && !value.starts_with("all"));
+    named.map(|(value, _)| value).or(is_open.then_some("1"))
 }
 
 pub(super) fn creates_topic(line: &str) -> bool {
