@@ -330,8 +330,12 @@ impl QuestionArgs {
         let mut question =
             self.requirements.question(deployment, circumstances.question.clone())?;
         question.failure = failure(deployment, circumstances.fail)?;
-        let review = &deployment.review(&question).map_err(Error::msg)?;
+        let mut review = deployment.review(&question).map_err(Error::msg)?;
         let theory = self.requirements.is_any().then(|| self.requirements.of_theory());
+        if let Some(requirements) = &theory {
+            deployment.check_remedies(&mut review, &question, requirements);
+        }
+        let review = &review;
         let required = theory.as_ref().map(|_| self.required(circumstances.reads)).transpose()?;
         let asked = &Asked {
             requirements: theory.as_ref(),

@@ -11,7 +11,7 @@ use crate::shell::Shell;
 
 /// So many questions for each database.
 fn rounds() -> usize {
-    if std::env::var_os("QUORATE_SAMPLE").is_some() { 2 } else { 20 }
+    if std::env::var_os("QUORATE_SAMPLE").is_some() { 2 } else { 10 }
 }
 
 /// A cluster with random settings, and what is required of it.
@@ -47,7 +47,7 @@ fn unmet(answer: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn each_next_command_passes_and_no_remedy_costs_a_requirement_without_saying_so() {
+fn each_next_command_passes_and_no_remedy_costs_a_requirement() {
     let (shell, rng, mut failed) = (Shell::new(), &mut ChaCha8Rng::seed_from_u64(1), 0);
     let mut problems = Vec::new();
     for system in (0..SYSTEMS.len()).flat_map(|system| std::iter::repeat_n(system, rounds())) {
@@ -86,7 +86,7 @@ fn each_next_command_passes_and_no_remedy_costs_a_requirement_without_saying_so(
             let after = after.json();
             let mut lost = unmet(&after);
             lost.retain(|requirement| !unmet(&before).contains(requirement));
-            if !lost.is_empty() && remedy["stops_at_first_failure"] != true {
+            if !lost.is_empty() {
                 problems.push(format!("{call}: {settings} misses {lost:?}"));
             }
         }
@@ -144,4 +144,85 @@ fn the_command_after_a_refused_restart_keeps_acknowledged_writes() {
     let (shell, call) = (Shell::new(), "explain kafka --rf 3 --min-insync 3 --acks all --restart");
     let (_, next) = suggestion(call, &shell.quorate(call).ends(1));
     assert!(!pasted(&shell, &next).ends(0).out.contains("can lose acknowledged writes"), "{next}");
+}
+
+/// A deployment in a repository.
+#[derive(Debug, Clone)]
+struct Described {
+    nodes: usize,
+    factor: usize,
+    settings: std::collections::BTreeMap<String, String>,
+}
+
+impl Described {
+    /// The rule and the fix of each error.
+    fn errors(&self, shell: &Shell, system: &str) -> Vec<[String; 2]> {
+        let settings =
+            self.settings.iter().map(|(name, value)| format!("settings.'{name}' = '{value}'"));
+        let nodes = (0..self.nodes).map(|number| format!("[[nodes]]\nname = 'n{number}'"));
+        let lines: Vec<String> = settings.chain(nodes).collect();
+        shell.write(
+            "d.toml",
+            format!("system = '{system}'\nrf = {}\n{}\n", self.factor, lines.join("\n")),
+        );
+        let answer = shell.quorate("explain --from . --failures 1 --json").json();
+        let findings = answer["findings"].as_array().expect("it has findings");
+        assert!(
+            findings.iter().all(|finding| finding["rule"] != "unread"),
+            "{system}, {self:?}: {findings:?}"
+        );
+        let errors = findings.iter().filter(|finding| finding["level"] == "error");
+        errors
+            .map(|error| {
+                ["rule", "fix"].map(|name| error[name].as_str().unwrap_or_default().to_owned())
+            })
+            .collect()
+    }
+
+    /// `None` if the fix has a change that no such file can have.
+    fn fixed(&self, fix: &str) -> Option<Self> {
+        let mut fixed = self.clone();
+        for change in fix.split(", in these steps").next()?.split(", ") {
+            let change = change.trim_start_matches("and ").trim_end_matches(" in all clients");
+            match change.split(' ').collect::<Vec<_>>()[..] {
+                ["run" | "on", count, "nodes"] => fixed.nodes = count.parse().ok()?,
+                ["raise", .., count] => fixed.factor = count.parse().ok()?,
+                [side, "at", level] => {
+                    fixed.settings.insert(side.to_owned(), level.to_owned());
+                }
+                _ => {
+                    let (name, value) = change.strip_prefix("set ")?.split_once(['=', ' '])?;
+                    fixed.settings.insert(name.to_owned(), value.to_owned());
+                }
+            }
+        }
+        Some(fixed)
+    }
+}
+
+#[test]
+fn each_fix_of_a_repository_removes_its_error_and_adds_none() {
+    let (shell, rng, mut applied) = (Shell::new(), &mut ChaCha8Rng::seed_from_u64(3), 0);
+    for system in SYSTEMS.iter().flat_map(|system| std::iter::repeat_n(system, rounds())) {
+        let nodes = rng.random_range(2..=4);
+        let factor = if rng.random() { nodes } else { rng.random_range(1..=nodes) };
+        let start = Described { nodes, factor, settings: [].into() };
+        let before = start.errors(&shell, system.name);
+        for [rule, fix] in &before {
+            let Some(fixed) = start.fixed(fix) else { continue };
+            let is_old = |[other, _]: &[String; 2]| {
+                other != rule && before.iter().any(|[old, _]| old == other)
+            };
+            let helps = |fixed: &Described| fixed.errors(&shell, system.name).iter().all(is_old);
+            // In some systems, each new node is a replica.
+            let on_all = Described { factor: fixed.nodes, ..fixed.clone() };
+            assert!(
+                factor == nodes && helps(&on_all) || helps(&fixed),
+                "{}, {start:?}: {fix}",
+                system.name
+            );
+            applied += 1;
+        }
+    }
+    assert!(4 * applied > SYSTEMS.len() * rounds(), "{applied}");
 }

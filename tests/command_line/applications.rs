@@ -339,7 +339,9 @@ fn a_repository_passes_once_it_has_its_fixes_and_new_replicas_come_with_a_repair
                     let _ = write!(options, " --{side} {own}");
                 }
             }
-            answer.code == Some(0) || level == "ALL" && text.contains("no small change")
+            // Such a client may need three changes at once.
+            answer.code == Some(0)
+                || policy != "DefaultRetryPolicy" && text.contains("no small change")
         });
         assert!(has_passed, "RF {factor}, {level}, {policy},{options}");
     }

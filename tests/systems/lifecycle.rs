@@ -56,6 +56,34 @@ fn cassandra_loses_nothing_with_each_remedy() {
 }
 
 #[test]
+fn cassandra_keeps_its_data_with_the_commands_of_nodetool_that_explain_passes() {
+    if !is_there("cassandra") {
+        return;
+    }
+    for (steps, like) in [
+        (
+            "write; nodetool repair --full; wipe n1; nodetool repair --full; wipe n2; nodetool repair --full; read",
+            "rf = 3",
+        ),
+        (
+            "clients in eu; write; add data centre us; nodetool rebuild eu; clients in us; read",
+            "rf = 'eu=3,us=3'\nsettings = { read = 'LOCAL_QUORUM', write = 'ALL' }",
+        ),
+    ] {
+        let shell = Shell::new();
+        shell.write(
+            "w.toml",
+            format!(
+                "runbook = \"{}\"\n[like]\ndatabase = 'cassandra'\n{like}",
+                steps.replace("; ", "\\n")
+            ),
+        );
+        shell.quorate("explain w.toml").ends(0);
+        shell.quorate("run w.toml --system cassandra --seed 1").ends(0);
+    }
+}
+
+#[test]
 fn cassandra_shows_no_anomaly_that_its_model_excludes() {
     if !is_there("cassandra") {
         return;

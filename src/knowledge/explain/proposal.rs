@@ -3,10 +3,11 @@
 use quorate_harness::promise::Condition;
 use quorate_harness::support::sort::StableSort as _;
 
-use super::{Asked, Options, Outcome, Question, Requirements, Weakness};
+use super::{Asked, Options, Outcome, Question, Requirements, Review, Weakness};
 use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
 use crate::databases::settings::{DatabaseSettings, System, Value};
 use crate::topology::Domain;
+use crate::workloads::Remedy;
 
 /// What the search may spend on one size of the cluster. An answer for one dataset costs its number of nodes, so a large cluster gets few tries.
 const EFFORT_MAX: usize = 600;
@@ -246,6 +247,47 @@ impl Search<'_> {
 }
 
 impl Deployment {
+    /// Drops the remedies with which a dataset would miss a requirement that it meets now.
+    #[doc(hidden)]
+    pub fn check_remedies(
+        &self,
+        review: &mut Review,
+        question: &Question,
+        required: &Requirements,
+    ) {
+        for group in review.groups.iter_mut().filter(|group| !group.remedies.changes.is_empty()) {
+            let (Some(dataset), Ok(own)) =
+                (self.datasets_of(group).first().copied(), group.answer.guarantee.config.choice())
+            else {
+                continue;
+            };
+            let (missed, variations) = (required.unmet(&group.answer), own.variations(|_| true));
+            let is_harmless = |remedy: &Remedy| {
+                let changed =
+                    variations.iter().find(|choice| choice.arguments() == remedy.arguments);
+                changed.and_then(|choice| self.answer(dataset, choice, question).ok()).is_some_and(
+                    |answer| {
+                        required
+                            .unmet(&answer)
+                            .iter()
+                            .all(|new| missed.iter().any(|old| old.requirement == new.requirement))
+                    },
+                )
+            };
+            let kept: Vec<Remedy> = group
+                .remedies
+                .changes
+                .iter()
+                .filter(|remedy| is_harmless(remedy))
+                .cloned()
+                .collect();
+            if kept.len() < group.remedies.changes.len() {
+                group.remedies.changes = kept;
+                group.answer.guarantee.promise.remedy = group.remedies.to_string();
+            }
+        }
+    }
+
     /// Puts those settings first that need the fewest changes, and among them those with the fewest weaknesses.
     fn sort_by_cost(
         &self,

@@ -90,6 +90,8 @@ impl Edit {
             }
             Self::Replicas(replicas) => {
                 let dataset = &mut deployment.datasets[0];
+                let is_on_all =
+                    dataset.replicas.as_ref().is_none_or(|old| usize::from(old.total()) >= members);
                 dataset.placement.take_if(|placement| matches!(placement, Placement::Listed(_)));
                 dataset.replicas = Some(replicas.clone());
                 let whole = [(String::new(), replicas.total())];
@@ -101,7 +103,7 @@ impl Edit {
                 let now = deployment.topology.members("").len();
                 let nodes = counted(now as u64, "node");
                 Some(match now {
-                    _ if system.is_sized_in_nodes() => format!("run {nodes}"),
+                    _ if system.is_sized_in_nodes() && is_on_all => format!("run {nodes}"),
                     _ if now > members => {
                         format!("raise the replication factor to {replicas}, on {nodes}")
                     }
