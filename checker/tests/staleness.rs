@@ -163,16 +163,6 @@ fn compare_atomicity(count: u64, make: fn(u64) -> Vec<Event>) -> ([u64; 6], [u64
     (found, exact)
 }
 
-#[test]
-fn k_is_within_its_bounds_and_exact_up_to_two() {
-    let (found, _) = compare_atomicity(20_000, timed);
-    assert!(found[..3].iter().all(|times| *times > 300), "{found:?}");
-    let (found, exact) = compare_atomicity(20_000, lagging);
-    assert!(found[1..5].iter().all(|times| *times > 100), "{found:?}");
-    let meets = exact[3..].iter().sum::<u64>() * 10 > found[3..].iter().sum::<u64>() * 9;
-    assert!(meets, "bounds meet in {exact:?} of {found:?}");
-}
-
 /// By definition: the number of reads that saw the latest acknowledged write and of those that missed it, by the time
 /// since its acknowledgement.
 fn seen_by_definition(ops: &[Seen]) -> BTreeMap<u64, [u64; 2]> {
@@ -276,4 +266,18 @@ fn the_age_of_a_read_starts_when_its_value_was_replaced() {
     assert_eq!(times.ages, [790], "2 was in place from 210 on");
     assert_eq!(times.delta, Some(790));
     assert_eq!(times.gamma, 190, "then 1 may have been written as late as 3");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn k_is_within_its_bounds_and_exact_up_to_two() {
+        let (found, _) = compare_atomicity(20_000, timed);
+        assert!(found[..3].iter().all(|times| *times > 300), "{found:?}");
+        let (found, exact) = compare_atomicity(20_000, lagging);
+        assert!(found[1..5].iter().all(|times| *times > 100), "{found:?}");
+        let meets = exact[3..].iter().sum::<u64>() * 10 > found[3..].iter().sum::<u64>() * 9;
+        assert!(meets, "bounds meet in {exact:?} of {found:?}");
+    }
 }

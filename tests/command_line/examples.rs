@@ -161,44 +161,6 @@ fn run(shell: &Shell, example: &str) -> (Option<i32>, String) {
     (code, errors.join().expect("errors are text"))
 }
 
-#[test]
-fn every_example_of_every_command_runs() {
-    let shell = prepared();
-    let mut names = commands(&shell);
-    names.push("node".to_owned());
-    let (mut count, mut failures) = (0, Vec::new());
-    for name in names {
-        let help = shell.quorate(&format!("{name} --help")).ends(0).out;
-        let examples = examples(&help);
-        assert!(!examples.is_empty(), "{name} has no examples");
-        // The last example of `run` only records, so its run has no verdict to report.
-        if name == "report" {
-            shell.quorate("run --ops 1000 --seed 1").ends(0);
-        }
-        for example in examples {
-            // `convert` must not find its output file, and other commands need it as input.
-            let given = fs::copy(shell.path("given.edn"), shell.path("history.edn"));
-            given.expect("it was made before");
-            if name == "convert" {
-                fs::remove_file(shell.path("history.edn")).expect("it is there");
-            }
-            let (code, errors) = run(&shell, &on_loopback(&example));
-            let may_fail = NEEDS.iter().any(|needed| example.contains(needed));
-            let is_explained = errors.lines().any(|line| line.starts_with("quorate: "));
-            match code {
-                // The examples show passes, violations and inconclusive results; only their options are tested.
-                // An interrupted shell exits by the signal, whatever the exit code of its command.
-                Some(0..=2 | 130) | None => {}
-                Some(254) if may_fail && is_explained => println!("{example}: {errors}"),
-                _ => failures.push(format!("{example} ends with {code:?}: {errors}")),
-            }
-            count += 1;
-        }
-    }
-    assert!(failures.is_empty(), "{}", failures.concat());
-    assert!(count > 50, "only {count} examples");
-}
-
 /// The build script chooses the files by their extensions, so a new kind of file is easily left out.
 #[test]
 fn init_writes_every_example_of_the_repository() {
@@ -210,5 +172,47 @@ fn init_writes_every_example_of_the_repository() {
     assert!(!files.is_empty());
     for file in files.lines() {
         assert!(fs::read(shell.path(file)).ok() == fs::read(project(file)).ok(), "{file}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_example_of_every_command_runs() {
+        let shell = prepared();
+        let mut names = commands(&shell);
+        names.push("node".to_owned());
+        let (mut count, mut failures) = (0, Vec::new());
+        for name in names {
+            let help = shell.quorate(&format!("{name} --help")).ends(0).out;
+            let examples = examples(&help);
+            assert!(!examples.is_empty(), "{name} has no examples");
+            // The last example of `run` only records, so its run has no verdict to report.
+            if name == "report" {
+                shell.quorate("run --ops 1000 --seed 1").ends(0);
+            }
+            for example in examples {
+                // `convert` must not find its output file, and other commands need it as input.
+                let given = fs::copy(shell.path("given.edn"), shell.path("history.edn"));
+                given.expect("it was made before");
+                if name == "convert" {
+                    fs::remove_file(shell.path("history.edn")).expect("it is there");
+                }
+                let (code, errors) = run(&shell, &on_loopback(&example));
+                let may_fail = NEEDS.iter().any(|needed| example.contains(needed));
+                let is_explained = errors.lines().any(|line| line.starts_with("quorate: "));
+                match code {
+                    // The examples show passes, violations and inconclusive results; only their options are tested.
+                    // An interrupted shell exits by the signal, whatever the exit code of its command.
+                    Some(0..=2 | 130) | None => {}
+                    Some(254) if may_fail && is_explained => println!("{example}: {errors}"),
+                    _ => failures.push(format!("{example} ends with {code:?}: {errors}")),
+                }
+                count += 1;
+            }
+        }
+        assert!(failures.is_empty(), "{}", failures.concat());
+        assert!(count > 50, "only {count} examples");
     }
 }

@@ -442,23 +442,6 @@ fn the_line_after_the_headline_names_the_configuration() {
 }
 
 #[test]
-fn fault_tolerance_and_quorums_agree_with_the_guarantee() {
-    let explained = |arguments: &str| {
-        Shell::new().quorate(&format!("explain {arguments} --json")).ends(0).json()
-    };
-    let all_in_sync = explained("kafka --min-insync 3");
-    assert_eq!(all_in_sync["survives"], json!({ "reads": 2, "writes": 0 }));
-    assert_eq!(all_in_sync["quorums"], json!(null), "the leader orders all writes");
-    let waits_for_all = explained("redis --write 2");
-    assert_eq!(waits_for_all["promise"]["condition"], "eventual");
-    let primaries = explained("riak --pr 2 --pw 2");
-    assert_eq!(primaries["quorums"]["reads_meet_writes"]["always"], true);
-    assert_eq!(explained("riak")["quorums"], json!(null), "any node counts");
-    let remedies = &explained("mongodb --write 1")["remedies"];
-    assert_eq!(remedies[1]["arguments"], json!(["--rf", "3", "--read", "linearizable"]));
-}
-
-#[test]
 fn inapplicable_options_are_rejected_with_an_alternative() {
     for (arguments, expected) in [
         ("--system mine", "expected `quorate explain mine` for a database, or --quorums"),
@@ -471,5 +454,26 @@ fn inapplicable_options_are_rejected_with_an_alternative() {
     ] {
         let called = Shell::new().quorate(&format!("explain {arguments}")).ends(254);
         assert!(called.err.contains(expected), "{arguments}: {}", called.err);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn fault_tolerance_and_quorums_agree_with_the_guarantee() {
+        let explained = |arguments: &str| {
+            Shell::new().quorate(&format!("explain {arguments} --json")).ends(0).json()
+        };
+        let all_in_sync = explained("kafka --min-insync 3");
+        assert_eq!(all_in_sync["survives"], json!({ "reads": 2, "writes": 0 }));
+        assert_eq!(all_in_sync["quorums"], json!(null), "the leader orders all writes");
+        let waits_for_all = explained("redis --write 2");
+        assert_eq!(waits_for_all["promise"]["condition"], "eventual");
+        let primaries = explained("riak --pr 2 --pw 2");
+        assert_eq!(primaries["quorums"]["reads_meet_writes"]["always"], true);
+        assert_eq!(explained("riak")["quorums"], json!(null), "any node counts");
+        let remedies = &explained("mongodb --write 1")["remedies"];
+        assert_eq!(remedies[1]["arguments"], json!(["--rf", "3", "--read", "linearizable"]));
     }
 }

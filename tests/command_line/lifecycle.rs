@@ -13,23 +13,6 @@ fn explained(shell: &Shell, workload: &str) -> Value {
 }
 
 #[test]
-fn each_loss_shows_without_its_remedy_and_explain_agrees() {
-    let shell = Shell::new();
-    let all = LOSSES.iter().flat_map(|(loss, remedy)| [(*loss, false), (*remedy, true)]);
-    for (name, holds) in all.chain([("members", true)]) {
-        let workload = format!("lifecycle/{name}");
-        let promise = explained(&shell, &workload);
-        assert_eq!(promise["condition"] == "linearizable", holds, "{name}: {promise}");
-        assert!(holds || promise["remedy"].is_string(), "{name}: {promise}");
-        for seed in 1..=2 {
-            let run = shell.quorate(&format!("run {workload} --seed {seed} --json")).ends(0).json();
-            assert_eq!(run["verdict"], if holds { "valid" } else { "invalid" }, "{name}");
-            assert_eq!(run["promise"]["condition"], promise["condition"], "{name}");
-        }
-    }
-}
-
-#[test]
 fn a_runbook_that_ends_at_a_failed_step_is_not_said_to_have_a_violation() {
     let shell = Shell::new();
     shell.write("r.toml", "runbook = \"kill n1 n2\\nwrite\\nread\"\nlike.database = 'cassandra'");
@@ -132,12 +115,6 @@ fn run_random_runbooks(seeds: std::ops::Range<u64>) -> [u32; 2] {
 fn a_few_random_runbooks_keep_what_their_analysis_guarantees() {
     let counts = run_random_runbooks(0..30);
     assert!(counts.iter().all(|count| *count >= 2), "{counts:?}");
-}
-
-#[test]
-fn many_random_runbooks_keep_what_their_analysis_guarantees() {
-    let counts = run_random_runbooks(30..1000);
-    assert!(counts.iter().all(|count| *count >= 60), "{counts:?}");
 }
 
 #[test]
@@ -314,5 +291,33 @@ fn a_campaign_of_an_earlier_release_continues_with_its_model() {
         assert_eq!(rows(), 1);
         let called = shell.quorate(&format!("{command} 2"));
         assert_eq!(rows(), 2, "{called:#?}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn each_loss_shows_without_its_remedy_and_explain_agrees() {
+        let shell = Shell::new();
+        let all = LOSSES.iter().flat_map(|(loss, remedy)| [(*loss, false), (*remedy, true)]);
+        for (name, holds) in all.chain([("members", true)]) {
+            let workload = format!("lifecycle/{name}");
+            let promise = explained(&shell, &workload);
+            assert_eq!(promise["condition"] == "linearizable", holds, "{name}: {promise}");
+            assert!(holds || promise["remedy"].is_string(), "{name}: {promise}");
+            for seed in 1..=2 {
+                let run =
+                    shell.quorate(&format!("run {workload} --seed {seed} --json")).ends(0).json();
+                assert_eq!(run["verdict"], if holds { "valid" } else { "invalid" }, "{name}");
+                assert_eq!(run["promise"]["condition"], promise["condition"], "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn many_random_runbooks_keep_what_their_analysis_guarantees() {
+        let counts = run_random_runbooks(30..1000);
+        assert!(counts.iter().all(|count| *count >= 60), "{counts:?}");
     }
 }

@@ -11,30 +11,8 @@ fn assert_says(text: &str, words: &[&str]) {
 }
 
 #[test]
-fn a_run_that_cannot_fit_is_refused_before_it_begins() {
-    for (cap, name) in [(LITTLE, "ulimit -d"), ("-v 1500000", "ulimit -v")] {
-        let shell = Shell::new();
-        let called = shell.capped(cap, "run --ops 20M --time-limit 100h --seed 1").ends(254);
-        assert_says(&called.err, &["20000000 operations", name, "--record-only", "--stream"]);
-        assert!(!shell.path("store").exists());
-    }
-}
-
-#[test]
 fn a_run_that_its_time_limit_ends_early_is_not_refused() {
     Shell::new().capped(LITTLE, "run --ops 1G --time-limit 2s --seed 1").ends(0);
-}
-
-#[test]
-fn a_run_of_unknown_length_stops_while_it_can_be_checked() {
-    let shell = Shell::new();
-    let call = "run --ops 1G --time-limit 100h --until-violation --seed 1";
-    let called = shell.capped(LITTLE, call).ends(2);
-    assert!(called.out.starts_with("? Inconclusive: memory ran short after "), "{called:#?}");
-    assert_says(&called.out, &["--record-only"]);
-    let run = shell.only_run();
-    shell.capped(LITTLE, &format!("replay {run}")).ends(0);
-    shell.quorate(&format!("check --stream {run}")).ends(2);
 }
 
 #[test]
@@ -49,14 +27,6 @@ fn threads_leave_the_address_space_to_the_work() {
     let cap = format!("-v {}", (program >> 10) + 300_000);
     let called = Shell::new().capped(&cap, "torture --runs 8 --ops 300 --jobs 8").ends(0);
     assert!(!called.err.contains("memory"), "{called:#?}");
-}
-
-#[test]
-fn a_comparison_that_outgrows_memory_is_stopped() {
-    let called = Shell::new().capped(LITTLE, "compare --n 9 --r all --w all --clients 5000");
-    // It exits at once if it grows much further before it notices.
-    assert!(matches!(called.code, Some(2 | 254)), "{called:#?}");
-    assert_says(&called.err, &["stopping for lack of memory", "ulimit -d"]);
 }
 
 /// A zstd file of a few kilobytes with so many writes of 1 MiB each, and nothing else.
@@ -94,14 +64,48 @@ fn reading_stops_before_memory_runs_out() {
     }
 }
 
-#[test]
-fn only_bytes_that_are_given_limit_reading() {
-    const AMPLE: &str = "-d 2000000";
-    for command in ["check", "report"] {
-        let called =
-            on_compressed(2000, AMPLE, &format!("{command} h.zst --budget 1M,40MiB")).ends(254);
-        assert_says(&called.err, &["40 MiB of --budget", "--stream"]);
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_run_that_cannot_fit_is_refused_before_it_begins() {
+        for (cap, name) in [(LITTLE, "ulimit -d"), ("-v 1500000", "ulimit -v")] {
+            let shell = Shell::new();
+            let called = shell.capped(cap, "run --ops 20M --time-limit 100h --seed 1").ends(254);
+            assert_says(&called.err, &["20000000 operations", name, "--record-only", "--stream"]);
+            assert!(!shell.path("store").exists());
+        }
     }
-    // Nothing is read in this history, so it is inconclusive.
-    on_compressed(50, AMPLE, "check h.zst --budget 1M").ends(2);
+
+    #[test]
+    fn a_run_of_unknown_length_stops_while_it_can_be_checked() {
+        let shell = Shell::new();
+        let call = "run --ops 1G --time-limit 100h --until-violation --seed 1";
+        let called = shell.capped(LITTLE, call).ends(2);
+        assert!(called.out.starts_with("? Inconclusive: memory ran short after "), "{called:#?}");
+        assert_says(&called.out, &["--record-only"]);
+        let run = shell.only_run();
+        shell.capped(LITTLE, &format!("replay {run}")).ends(0);
+        shell.quorate(&format!("check --stream {run}")).ends(2);
+    }
+
+    #[test]
+    fn a_comparison_that_outgrows_memory_is_stopped() {
+        let called = Shell::new().capped(LITTLE, "compare --n 9 --r all --w all --clients 5000");
+        // It exits at once if it grows much further before it notices.
+        assert!(matches!(called.code, Some(2 | 254)), "{called:#?}");
+        assert_says(&called.err, &["stopping for lack of memory", "ulimit -d"]);
+    }
+
+    #[test]
+    fn only_bytes_that_are_given_limit_reading() {
+        const AMPLE: &str = "-d 2000000";
+        for command in ["check", "report"] {
+            let called =
+                on_compressed(2000, AMPLE, &format!("{command} h.zst --budget 1M,40MiB")).ends(254);
+            assert_says(&called.err, &["40 MiB of --budget", "--stream"]);
+        }
+        // Nothing is read in this history, so it is inconclusive.
+        on_compressed(50, AMPLE, "check h.zst --budget 1M").ends(2);
+    }
 }

@@ -42,23 +42,6 @@ fn saved(shell: &Shell) -> Vec<String> {
 }
 
 #[test]
-fn the_next_night_saves_and_runs_the_regression_test() {
-    for activity in ["shrinking", "identifying"] {
-        for name in ["-KILL", "-INT", "-TERM"] {
-            let Some(shell) = stopped(activity, name) else { return };
-            let result = shell.quorate(&format!("{NIGHT} --seed 100 --json")).json();
-            assert_eq!(saved(&shell), [ID], "{name} while {activity}");
-            assert_eq!(result["regressions"][0]["id"], ID, "{name} while {activity}");
-            shell.quorate("regress nights/findings").ends(1);
-
-            fs::remove_dir_all(shell.path("nights/findings")).unwrap();
-            shell.quorate(&format!("{NIGHT} --seed 200"));
-            assert_eq!(saved(&shell), [""; 0], "a deleted test stays deleted");
-        }
-    }
-}
-
-#[test]
 fn if_shrinking_kills_the_next_night_too_the_whole_run_becomes_the_test() {
     let Some(shell) = stopped("shrinking", "-KILL") else { return };
     stop(&shell, 100, "shrinking", "-KILL");
@@ -70,5 +53,26 @@ fn if_shrinking_kills_the_next_night_too_the_whole_run_becomes_the_test() {
         let path = format!("nights/findings/{id}.toml");
         assert!(!fs::read_to_string(shell.path(&path)).unwrap().contains("script"), "{id}");
         shell.quorate(&format!("regress {path}")).ends(1);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn the_next_night_saves_and_runs_the_regression_test() {
+        for activity in ["shrinking", "identifying"] {
+            for name in ["-KILL", "-INT", "-TERM"] {
+                let Some(shell) = stopped(activity, name) else { return };
+                let result = shell.quorate(&format!("{NIGHT} --seed 100 --json")).json();
+                assert_eq!(saved(&shell), [ID], "{name} while {activity}");
+                assert_eq!(result["regressions"][0]["id"], ID, "{name} while {activity}");
+                shell.quorate("regress nights/findings").ends(1);
+
+                fs::remove_dir_all(shell.path("nights/findings")).unwrap();
+                shell.quorate(&format!("{NIGHT} --seed 200"));
+                assert_eq!(saved(&shell), [""; 0], "a deleted test stays deleted");
+            }
+        }
     }
 }

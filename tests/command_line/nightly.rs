@@ -76,18 +76,6 @@ fn a_violation_outranks_an_interruption() {
 }
 
 #[test]
-fn a_time_limit_is_inconclusive_only_if_runs_were_requested() {
-    let shell = Shell::new();
-    shell.quorate(&format!("{CAMPAIGN} --time-limit 3s --store timed")).ends(0);
-    let both = format!("{CAMPAIGN} --time-limit 3s --runs 1000000000 --store both");
-    let called = shell.quorate(&both).ends(2);
-    let headline = first_line(&called);
-    assert!(headline.starts_with("? Inconclusive: time limit reached after "), "{headline}");
-    shell.quorate(&format!("{CAMPAIGN} --runs 0 --store none")).ends(254);
-    assert!(!shell.path("none").exists(), "a store was created");
-}
-
-#[test]
 fn a_merged_campaign_needs_every_shard() {
     let shell = Shell::new();
     let part = |number: u32, runs: u32, code: i32| {
@@ -131,37 +119,54 @@ fn an_interrupted_shard_is_incomplete_until_it_is_resumed() {
     shell.quorate("merge a b --into whole").ends(0);
 }
 
-#[test]
-fn campaign_results_do_not_depend_on_the_number_of_jobs() {
-    let shell = Shell::new();
-    shell.write("one.toml", super::campaigns::STALE);
-    shell.write("raft.toml", "[cluster]\nprotocol = \"raft\"\nmutant = \"keeps-conflicts\"");
-    let result = |jobs: u32| {
-        let call =
-            format!("torture one.toml raft.toml --ops 120 --runs 40 --jobs {jobs} --store s{jobs}");
-        shell.quorate(&call).ends(1);
-        let text = fs::read_to_string(shell.path(&format!("s{jobs}/result.json")));
-        text.expect("it is written").replace(&format!("s{jobs}/"), "")
-    };
-    assert_eq!(result(1), result(5));
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn calibrate_compare_and_prove_stop_on_ctrl_c() {
-    let calls = [
-        ("calibrate --ops 20000 --runs 100000", "Inconclusive: interrupted after "),
-        ("compare --n 5 --r all --w all --rounds 500 --ops 200000", ""),
-        ("prove --protocol abd --writers 2 --readers 2 --ops-per-client 2 --crashes 1", ""),
-    ];
-    for (call, expected) in calls {
+    #[test]
+    fn a_time_limit_is_inconclusive_only_if_runs_were_requested() {
         let shell = Shell::new();
-        let child = shell.command(call).spawn().expect("it starts");
-        sleep(Duration::from_secs(3));
-        signal(&child, "-INT");
-        let asked = Instant::now();
-        let called = finish(child).ends(2);
-        // The whole work would take hours. A tighter limit would measure the load of the machine.
-        assert!(asked.elapsed() < Duration::from_secs(300), "{call}: {:?}", asked.elapsed());
-        assert!(called.out.contains(expected), "{}", called.out);
+        shell.quorate(&format!("{CAMPAIGN} --time-limit 3s --store timed")).ends(0);
+        let both = format!("{CAMPAIGN} --time-limit 3s --runs 1000000000 --store both");
+        let called = shell.quorate(&both).ends(2);
+        let headline = first_line(&called);
+        assert!(headline.starts_with("? Inconclusive: time limit reached after "), "{headline}");
+        shell.quorate(&format!("{CAMPAIGN} --runs 0 --store none")).ends(254);
+        assert!(!shell.path("none").exists(), "a store was created");
+    }
+
+    #[test]
+    fn campaign_results_do_not_depend_on_the_number_of_jobs() {
+        let shell = Shell::new();
+        shell.write("one.toml", super::super::campaigns::STALE);
+        shell.write("raft.toml", "[cluster]\nprotocol = \"raft\"\nmutant = \"keeps-conflicts\"");
+        let result = |jobs: u32| {
+            let call = format!(
+                "torture one.toml raft.toml --ops 120 --runs 40 --jobs {jobs} --store s{jobs}"
+            );
+            shell.quorate(&call).ends(1);
+            let text = fs::read_to_string(shell.path(&format!("s{jobs}/result.json")));
+            text.expect("it is written").replace(&format!("s{jobs}/"), "")
+        };
+        assert_eq!(result(1), result(5));
+    }
+
+    #[test]
+    fn calibrate_compare_and_prove_stop_on_ctrl_c() {
+        let calls = [
+            ("calibrate --ops 20000 --runs 100000", "Inconclusive: interrupted after "),
+            ("compare --n 5 --r all --w all --rounds 500 --ops 200000", ""),
+            ("prove --protocol abd --writers 2 --readers 2 --ops-per-client 2 --crashes 1", ""),
+        ];
+        for (call, expected) in calls {
+            let shell = Shell::new();
+            let child = shell.command(call).spawn().expect("it starts");
+            sleep(Duration::from_secs(3));
+            signal(&child, "-INT");
+            let asked = Instant::now();
+            let called = finish(child).ends(2);
+            // The whole work would take hours. A tighter limit would measure the load of the machine.
+            assert!(asked.elapsed() < Duration::from_secs(300), "{call}: {:?}", asked.elapsed());
+            assert!(called.out.contains(expected), "{}", called.out);
+        }
     }
 }

@@ -107,39 +107,46 @@ fn merge(shell: &Shell, port: u16, arguments: &str) -> Called {
 }
 
 #[test]
-fn shards_in_object_storage_are_merged_like_directories() {
-    let shell = Shell::new();
-    let Some(storage) = Storage::start(&shell) else { return };
-    let merge = |arguments: &str| merge(&shell, storage.port, arguments);
-    storage.put("campaigns", b"");
-    for part in [1, 2] {
-        let torture = format!("torture --runs 8 --ops 60 --quiet --seed-from 0x3 --store p{part}");
-        shell.quorate(&format!("{torture} --shard {part}/2")).ends(0);
-        storage.put_all(&shell.path(&format!("p{part}")), &format!("campaigns/night/part-{part}"));
-    }
-    let local = shell.quorate("merge p1 p2 --into local --json").ends(0).json();
-    let rows = |store: &str| fs::read(shell.path(&format!("{store}/rows.jsonl"))).expect("rows");
-    for (first, into) in [("s3://campaigns/night/part-1", "remote"), ("p1", "mixed")] {
-        let call = format!("{first} s3://campaigns/night/part-2/ --into {into} --json");
-        let merged = merge(&call).ends(0).json();
-        assert_eq!(merged["trials"], 8);
-        assert_eq!(merged, local);
-        assert_eq!(rows(into), rows("local"));
-    }
-
-    let nothing = merge("s3://campaigns/day --into day").ends(254).err;
-    assert!(nothing.contains("cannot read s3://campaigns/day: nothing is there"), "{nothing}");
-    storage.put("campaigns/broken/campaign.json", b"{");
-    let broken = merge("s3://campaigns/broken --into day").ends(254).err;
-    assert!(broken.contains("s3://campaigns/broken/campaign.json"), "{broken}");
-    assert!(!shell.path("day").exists());
-}
-
-#[test]
 fn invalid_urls_are_rejected() {
     let shell = Shell::new();
     for url in ["s3://", "://x", "nowhere://bucket/x"] {
         let refused = merge(&shell, free_port(), &format!("{url} --into x")).ends(254).err;
         assert!(refused.contains(&format!("cannot read {url}")), "{refused}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn shards_in_object_storage_are_merged_like_directories() {
+        let shell = Shell::new();
+        let Some(storage) = Storage::start(&shell) else { return };
+        let merge = |arguments: &str| merge(&shell, storage.port, arguments);
+        storage.put("campaigns", b"");
+        for part in [1, 2] {
+            let torture =
+                format!("torture --runs 8 --ops 60 --quiet --seed-from 0x3 --store p{part}");
+            shell.quorate(&format!("{torture} --shard {part}/2")).ends(0);
+            storage
+                .put_all(&shell.path(&format!("p{part}")), &format!("campaigns/night/part-{part}"));
+        }
+        let local = shell.quorate("merge p1 p2 --into local --json").ends(0).json();
+        let rows =
+            |store: &str| fs::read(shell.path(&format!("{store}/rows.jsonl"))).expect("rows");
+        for (first, into) in [("s3://campaigns/night/part-1", "remote"), ("p1", "mixed")] {
+            let call = format!("{first} s3://campaigns/night/part-2/ --into {into} --json");
+            let merged = merge(&call).ends(0).json();
+            assert_eq!(merged["trials"], 8);
+            assert_eq!(merged, local);
+            assert_eq!(rows(into), rows("local"));
+        }
+
+        let nothing = merge("s3://campaigns/day --into day").ends(254).err;
+        assert!(nothing.contains("cannot read s3://campaigns/day: nothing is there"), "{nothing}");
+        storage.put("campaigns/broken/campaign.json", b"{");
+        let broken = merge("s3://campaigns/broken --into day").ends(254).err;
+        assert!(broken.contains("s3://campaigns/broken/campaign.json"), "{broken}");
+        assert!(!shell.path("day").exists());
     }
 }

@@ -27,29 +27,38 @@ fn run(shell: &Shell, script: &str) {
     assert!(output.status.success(), "{script}: {output:?}");
 }
 
-#[test]
-fn the_workload_in_the_ci_readme_tests_an_http_store() {
-    let mut python = Command::new("python3");
-    if !python.arg("--version").stdout(Stdio::null()).status().is_ok_and(|status| status.success())
-    {
-        skip("python3");
-        return;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn the_workload_in_the_ci_readme_tests_an_http_store() {
+        let mut python = Command::new("python3");
+        if !python
+            .arg("--version")
+            .stdout(Stdio::null())
+            .status()
+            .is_ok_and(|status| status.success())
+        {
+            skip("python3");
+            return;
+        }
+        let shell = Shell::new();
+        fs::create_dir(shell.path("bin")).expect("it is writable");
+        symlink(env!("CARGO_BIN_EXE_quorate"), shell.path("bin/quorate")).expect("it is writable");
+        fs::copy(project("workloads/http/store.py"), shell.path("store.py"))
+            .expect("it is writable");
+        let page = recipe("README.md");
+        let workload = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
+        let workload =
+            workload.expect("a workload").replace("time_limit = \"20s\"", "time_limit = \"6s\"");
+        shell.write("quorate.toml", workload);
+        let workflow: Value = serde_yaml_ng::from_str(&recipe("store.yml")).expect("it is YAML");
+        let steps = workflow["jobs"]["consistency"]["steps"].as_array().expect("there are steps");
+        for script in steps.iter().filter_map(|step| step["run"].as_str()) {
+            run(&shell, script);
+        }
+        let summary = fs::read_to_string(shell.path("summary.md")).expect("it is written");
+        assert!(summary.starts_with("### ✓ Linearizable"), "{summary}");
+        assert!(shell.path("consistency.xml").exists());
     }
-    let shell = Shell::new();
-    fs::create_dir(shell.path("bin")).expect("it is writable");
-    symlink(env!("CARGO_BIN_EXE_quorate"), shell.path("bin/quorate")).expect("it is writable");
-    fs::copy(project("workloads/http/store.py"), shell.path("store.py")).expect("it is writable");
-    let page = recipe("README.md");
-    let workload = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
-    let workload =
-        workload.expect("a workload").replace("time_limit = \"20s\"", "time_limit = \"6s\"");
-    shell.write("quorate.toml", workload);
-    let workflow: Value = serde_yaml_ng::from_str(&recipe("store.yml")).expect("it is YAML");
-    let steps = workflow["jobs"]["consistency"]["steps"].as_array().expect("there are steps");
-    for script in steps.iter().filter_map(|step| step["run"].as_str()) {
-        run(&shell, script);
-    }
-    let summary = fs::read_to_string(shell.path("summary.md")).expect("it is written");
-    assert!(summary.starts_with("### ✓ Linearizable"), "{summary}");
-    assert!(shell.path("consistency.xml").exists());
 }

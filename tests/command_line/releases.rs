@@ -170,37 +170,6 @@ fn an_old_campaign_is_continued_and_keeps_its_files() {
 }
 
 #[test]
-fn old_campaigns_have_a_page_and_can_be_added_to_an_archive() {
-    for release in RELEASES {
-        let shell = of_release(release);
-        let before = files(&shell.path("stored/campaigns"));
-        let mut runs = 0;
-        for store in ["finished", "killed", "merged"] {
-            shell.quorate(&format!("report stored/campaigns/{store} -o page.html")).ends(0);
-            let rows =
-                fs::read_to_string(shell.path(&format!("stored/campaigns/{store}/rows.jsonl")));
-            runs += rows.unwrap().matches('\n').count() as u64;
-        }
-        for _ in 0..2 {
-            let all = "stored/campaigns/finished stored/campaigns/killed stored/campaigns/merged";
-            let called = shell.quorate(&format!("merge {all} --archive nights"));
-            // `killed` is incomplete, and `finished` only has the anomaly that it expects.
-            assert_eq!(called.code, Some(2), "{called:?}");
-        }
-        let stores = super::five_nights::stores(&shell);
-        let workloads = stores
-            .iter()
-            .map(|it| read_json(&fs::read(it.join("summary.json")).unwrap())["workloads"].clone());
-        let counted: u64 = workloads
-            .flat_map(|all| all.as_array().unwrap().clone())
-            .filter_map(|it| it["runs"].as_u64())
-            .sum();
-        assert_eq!((stores.len(), counted), (3, runs), "{release}");
-        assert!(files(&shell.path("stored/campaigns")) == before, "{release}");
-    }
-}
-
-#[test]
 fn a_failure_that_this_version_does_not_repeat_still_fails_its_campaign() {
     let shell = of_release("dff405d");
     let found = r#""judgement":"broken","found":["phantom-value"],"expected":false,"new""#;
@@ -297,4 +266,40 @@ fn a_run_records_the_build_that_made_it() {
     let [version, commit] = ["quorate", "commit"].map(|name| info[name].as_str().unwrap());
     assert_eq!(shell.quorate("--version").out, format!("quorate {version} ({commit})\n"));
     assert_eq!(info["simulator"], quorate::world::sim::REVISION);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn old_campaigns_have_a_page_and_can_be_added_to_an_archive() {
+        for release in RELEASES {
+            let shell = of_release(release);
+            let before = files(&shell.path("stored/campaigns"));
+            let mut runs = 0;
+            for store in ["finished", "killed", "merged"] {
+                shell.quorate(&format!("report stored/campaigns/{store} -o page.html")).ends(0);
+                let rows =
+                    fs::read_to_string(shell.path(&format!("stored/campaigns/{store}/rows.jsonl")));
+                runs += rows.unwrap().matches('\n').count() as u64;
+            }
+            for _ in 0..2 {
+                let all =
+                    "stored/campaigns/finished stored/campaigns/killed stored/campaigns/merged";
+                let called = shell.quorate(&format!("merge {all} --archive nights"));
+                // `killed` is incomplete, and `finished` only has the anomaly that it expects.
+                assert_eq!(called.code, Some(2), "{called:?}");
+            }
+            let stores = super::super::five_nights::stores(&shell);
+            let workloads = stores.iter().map(|it| {
+                read_json(&fs::read(it.join("summary.json")).unwrap())["workloads"].clone()
+            });
+            let counted: u64 = workloads
+                .flat_map(|all| all.as_array().unwrap().clone())
+                .filter_map(|it| it["runs"].as_u64())
+                .sum();
+            assert_eq!((stores.len(), counted), (3, runs), "{release}");
+            assert!(files(&shell.path("stored/campaigns")) == before, "{release}");
+        }
+    }
 }

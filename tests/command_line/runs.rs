@@ -5,21 +5,6 @@ use std::fs;
 use super::{Shell, project};
 
 #[test]
-fn the_exit_code_depends_on_the_expected_outcome() {
-    let shell = Shell::new();
-    shell.quorate("run --ops 500 --seed 1").ends(0);
-    shell.quorate("run --ops 500 --seed 1 --expect violation").ends(1);
-    let loose = "run --ops 500 --seed 1 --r 1 --w 1 --nemesis none";
-    shell.quorate(loose).ends(1);
-    shell.quorate(&format!("{loose} --expect violation")).ends(0);
-    shell.quorate(&format!("{loose} --expect stale-read")).ends(0);
-    shell.quorate(&format!("{loose} --expect dirty-read")).ends(1);
-    shell.write("hard.toml", "[clients]\nvalues = 2\nkeys = 1\nops = 500\n");
-    let hard = shell.quorate("run hard.toml --seed 1 --budget 10").ends(2);
-    assert!(hard.out.contains("No verdict: the budget ran out (see --budget)"), "{}", hard.out);
-}
-
-#[test]
 fn until_violation_stops_a_run_at_the_first_violation() {
     let shell = Shell::new();
     let loose = "run --ops 20000 --seed 1 --r 1 --w 1 --nemesis none --until-violation";
@@ -247,4 +232,23 @@ fn a_run_that_cannot_be_shrunk_is_reported_as_json() {
     shell.quorate("run -n 3 --seed 1 --ops 200").ends(0);
     let json = shell.quorate(&format!("shrink {} --json", shell.only_run())).ends(1).json();
     assert!(json["script"].is_null() && json["why"].is_string(), "{json}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn the_exit_code_depends_on_the_expected_outcome() {
+        let shell = Shell::new();
+        shell.quorate("run --ops 500 --seed 1").ends(0);
+        shell.quorate("run --ops 500 --seed 1 --expect violation").ends(1);
+        let loose = "run --ops 500 --seed 1 --r 1 --w 1 --nemesis none";
+        shell.quorate(loose).ends(1);
+        shell.quorate(&format!("{loose} --expect violation")).ends(0);
+        shell.quorate(&format!("{loose} --expect stale-read")).ends(0);
+        shell.quorate(&format!("{loose} --expect dirty-read")).ends(1);
+        shell.write("hard.toml", "[clients]\nvalues = 2\nkeys = 1\nops = 500\n");
+        let hard = shell.quorate("run hard.toml --seed 1 --budget 10").ends(2);
+        assert!(hard.out.contains("No verdict: the budget ran out (see --budget)"), "{}", hard.out);
+    }
 }

@@ -97,50 +97,6 @@ fn a_single_file_gets_its_line_and_fix_also_on_the_page() {
 }
 
 #[test]
-fn no_command_after_did_you_mean_is_refused() {
-    let shell = Shell::new();
-    let mut tips = std::collections::BTreeSet::new();
-    for command in ["run", "explain", "torture", "compare", "recommend", "probe", "prove"] {
-        for cluster in ["-n 3 -r 2 -w 2", "etcd", "-n 3 -r 1,2"] {
-            for option in [
-                "--max-latency 20ms",
-                "--max-stale 1%",
-                "--restart",
-                "--change rf=5",
-                "--ops 50",
-                "--archive nights",
-                "--percentile 50",
-                "--until-violation",
-                "--resilience 1",
-                "--csv out.csv",
-                "--tolerance 5%",
-                "--max-downtime 1s",
-                "--value-size 100",
-                "--optimize latency",
-                "--shrink-runs 1",
-                "--preload 10",
-            ] {
-                // The stray option ends each of these calls before its work.
-                let error = shell.quorate(&format!("{command} {cluster} {option} --help")).err;
-                if error.contains("has no --") {
-                    let error = shell.quorate(&format!("{command} {cluster} {option}")).err;
-                    let tip = error
-                        .split("did you mean `quorate ")
-                        .nth(1)
-                        .and_then(|rest| rest.split('`').next());
-                    tips.extend(tip.map(str::to_owned));
-                }
-            }
-        }
-    }
-    assert!(tips.len() > 5, "{tips:?}");
-    for tip in tips {
-        let after = pasted(&shell, &tip);
-        assert!(matches!(after.code, Some(0..=2)), "{tip}: {}", after.err);
-    }
-}
-
-#[test]
 fn ordinary_histories_are_decided() {
     let shell = Shell::new();
     for (value, missing) in [(r#""a""#, r#""""#), (r#""a""#, "null"), ("7", "0"), ("7", "null")] {
@@ -284,4 +240,52 @@ fn a_time_stands_for_a_file_with_that_round_trip() {
 fn a_simulated_campaign_warns_that_it_draws_further_faults() {
     let called = Shell::new().quorate("torture --nemesis partition --runs 2");
     assert!(called.err.contains("also draws faults"), "{called:#?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn no_command_after_did_you_mean_is_refused() {
+        let shell = Shell::new();
+        let mut tips = std::collections::BTreeSet::new();
+        for command in ["run", "explain", "torture", "compare", "recommend", "probe", "prove"] {
+            for cluster in ["-n 3 -r 2 -w 2", "etcd", "-n 3 -r 1,2"] {
+                for option in [
+                    "--max-latency 20ms",
+                    "--max-stale 1%",
+                    "--restart",
+                    "--change rf=5",
+                    "--ops 50",
+                    "--archive nights",
+                    "--percentile 50",
+                    "--until-violation",
+                    "--resilience 1",
+                    "--csv out.csv",
+                    "--tolerance 5%",
+                    "--max-downtime 1s",
+                    "--value-size 100",
+                    "--optimize latency",
+                    "--shrink-runs 1",
+                    "--preload 10",
+                ] {
+                    // The stray option ends each of these calls before its work.
+                    let error = shell.quorate(&format!("{command} {cluster} {option} --help")).err;
+                    if error.contains("has no --") {
+                        let error = shell.quorate(&format!("{command} {cluster} {option}")).err;
+                        let tip = error
+                            .split("did you mean `quorate ")
+                            .nth(1)
+                            .and_then(|rest| rest.split('`').next());
+                        tips.extend(tip.map(str::to_owned));
+                    }
+                }
+            }
+        }
+        assert!(tips.len() > 5, "{tips:?}");
+        for tip in tips {
+            let after = pasted(&shell, &tip);
+            assert!(matches!(after.code, Some(0..=2)), "{tip}: {}", after.err);
+        }
+    }
 }

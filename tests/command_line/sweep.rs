@@ -73,37 +73,41 @@ fn try_cluster(
 }
 
 #[test]
-fn no_database_shape_or_command_ends_in_an_internal_error() {
-    let seed = env::var("QUORATE_SWEEP_SEED").map_or(1, |seed| seed.parse().unwrap());
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let shapes = if env::var_os("QUORATE_SAMPLE").is_some() { 1 } else { SHAPES.len() };
-    let mut failures = Vec::new();
-    let mut shrunk = 0;
-    for (first, system) in SYSTEMS.iter().enumerate() {
-        for (shape, replicas) in SHAPES.iter().cycle().skip(first).take(shapes) {
-            let mut cluster = format!("{} {shape}", system.name);
-            for setting in system.settings.sample(&mut rng, 2) {
-                let values: Vec<_> = setting
-                    .values(*replicas)
-                    .filter(|value| !value.to_string().contains(' '))
-                    .collect();
-                cluster.extend(
-                    values
-                        .choose(&mut rng)
-                        .map(|value| format!(" --set {}={value}", setting.option)),
-                );
-            }
-            shrunk += try_cluster(&cluster, *replicas, &mut rng, &mut failures);
-        }
-    }
-    assert!(failures.is_empty(), "seed {seed}:\n{}", failures.join("\n"));
-    assert!(shrunk >= shapes, "only {shrunk} runs were shrunk");
-}
-
-#[test]
 fn a_cluster_with_data_centres_is_shrunk() {
     let called = Shell::new()
         .quorate("torture zookeeper --rf x=1,y=1,z=1 --runs 2 --ops 200 --expect linearizable")
         .ends(1);
     assert!(called.err.is_empty() && called.out.contains("-shrunk.toml"), "{called:#?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn no_database_shape_or_command_ends_in_an_internal_error() {
+        let seed = env::var("QUORATE_SWEEP_SEED").map_or(1, |seed| seed.parse().unwrap());
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let shapes = if env::var_os("QUORATE_SAMPLE").is_some() { 1 } else { SHAPES.len() };
+        let mut failures = Vec::new();
+        let mut shrunk = 0;
+        for (first, system) in SYSTEMS.iter().enumerate() {
+            for (shape, replicas) in SHAPES.iter().cycle().skip(first).take(shapes) {
+                let mut cluster = format!("{} {shape}", system.name);
+                for setting in system.settings.sample(&mut rng, 2) {
+                    let values: Vec<_> = setting
+                        .values(*replicas)
+                        .filter(|value| !value.to_string().contains(' '))
+                        .collect();
+                    cluster.extend(
+                        values
+                            .choose(&mut rng)
+                            .map(|value| format!(" --set {}={value}", setting.option)),
+                    );
+                }
+                shrunk += try_cluster(&cluster, *replicas, &mut rng, &mut failures);
+            }
+        }
+        assert!(failures.is_empty(), "seed {seed}:\n{}", failures.join("\n"));
+        assert!(shrunk >= shapes, "only {shrunk} runs were shrunk");
+    }
 }

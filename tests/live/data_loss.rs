@@ -23,31 +23,35 @@ fn with(fault: &str) -> String {
     )
 }
 
-#[test]
-fn embedded_nodes_that_lose_their_disks() {
-    let workload = with("wipe") + "targets = [\"all\"]\n";
-    assert_caught(&workload, "--world processes", 1);
-    if is_possible() {
-        assert_caught(&workload, "--world netns", 1);
-    }
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn http_stores_without_a_disk() {
-    if has_python() {
-        let store = project("workloads/http/store.py");
-        let start = format!("rm -f $QUORATE_DIR/registers; exec python3 {store}");
-        assert_caught(&format!("[http]\nstart = \"{start}\"\n{}", with("kill")), "", 1);
+    #[test]
+    fn embedded_nodes_that_lose_their_disks() {
+        let workload = with("wipe") + "targets = [\"all\"]\n";
+        assert_caught(&workload, "--world processes", 1);
+        if is_possible() {
+            assert_caught(&workload, "--world netns", 1);
+        }
     }
-}
 
-#[test]
-fn maelstrom_nodes_without_a_disk() {
-    if has_python() {
-        let start = format!(
-            "rm -rf $QUORATE_DIR/*; exec python3 {}",
-            project("workloads/maelstrom/abd.py")
-        );
-        assert_caught(&format!("[maelstrom]\nstart = \"{start}\"\n{}", with("kill")), "", 1);
+    #[test]
+    fn http_stores_without_a_disk() {
+        if has_python() {
+            let store = project("workloads/http/store.py");
+            let start = format!("rm -f $QUORATE_DIR/registers; exec python3 {store}");
+            assert_caught(&format!("[http]\nstart = \"{start}\"\n{}", with("kill")), "", 1);
+        }
+    }
+
+    #[test]
+    fn maelstrom_nodes_without_a_disk() {
+        if has_python() {
+            let start = format!(
+                "rm -rf $QUORATE_DIR/*; exec python3 {}",
+                project("workloads/maelstrom/abd.py")
+            );
+            assert_caught(&format!("[maelstrom]\nstart = \"{start}\"\n{}", with("kill")), "", 1);
+        }
     }
 }

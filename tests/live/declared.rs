@@ -76,7 +76,7 @@ fn a_write_that_succeeds_with_too_few_replicas_is_a_finding() {
 }
 
 /// They wait for long timeouts.
-mod slowly {
+mod slow {
     use super::{BRIEF, CLIENT, RUN, assert_says, changed, dynamo};
 
     #[test]

@@ -49,43 +49,6 @@ fn only_the_restart_of_an_audit_shows_damage_on_the_disk_of_one_follower() {
 }
 
 #[test]
-fn a_fault_learns_what_an_election_logs_and_a_line_that_never_comes_is_no_pass() {
-    if !is_possible() {
-        return;
-    }
-    let sequence = |seconds: u32, cue: &str| {
-        format!(
-            "time_limit = '{seconds}s'\n\
-             [[nemesis]]\nfault = 'pause'\ntargets = ['leader']\ninterval = '300ms'\nduration = '1s'\nwait_for = 'health'\n\
-             [[nemesis]]\nfault = 'crash'\ntargets = ['one']\nafter = 'start'\nrole = 'others'\ninterval = '1ms'\nduration = '50ms'\n\
-             within = '1s'\n{cue}\n"
-        )
-    };
-    until_shown(|| {
-        let shell = raft("none", &sequence(10, "at_learned_log = true"));
-        let called = shell.quorate("run w.toml --seed 1");
-        assert!(matches!(called.code, Some(0 | 2)), "{called:#?}");
-        let log =
-            fs::read_to_string(shell.path(&format!("{}/merged.log", shell.only_run()))).unwrap();
-        let of_nemesis: Vec<&str> =
-            log.lines().filter_map(|line| Some(line.split_once("(nemesis) ")?.1)).collect();
-        let strikes: Vec<_> =
-            of_nemesis.windows(2).filter(|pair| pair[0].starts_with("moment: ")).collect();
-        for pair in &strikes {
-            let node = pair[0].split(' ').nth(1).unwrap();
-            assert!(pair[1].starts_with("crash") && pair[1].contains(node), "{pair:?}");
-        }
-        or_miss(strikes.iter().any(|pair| pair[0].contains("term")), of_nemesis.join("\n"))
-    });
-    until_shown(|| {
-        let called = raft("none", &sequence(4, "at_log = 'abdicated'"))
-            .quorate("run w.toml --seed 1")
-            .ends(2);
-        or_miss(called.out.contains("abdicated"), called.out)
-    });
-}
-
-#[test]
 fn a_night_counts_the_episodes_that_the_night_before_has_confirmed() {
     if !is_possible() {
         return;
@@ -137,14 +100,56 @@ fn an_audit_says_what_it_did_and_what_it_could_not_do() {
     }
 }
 
-#[test]
-fn a_night_whose_only_run_is_its_probe_is_no_pass() {
-    if !is_possible() {
-        return;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_fault_learns_what_an_election_logs_and_a_line_that_never_comes_is_no_pass() {
+        if !is_possible() {
+            return;
+        }
+        let sequence = |seconds: u32, cue: &str| {
+            format!(
+                "time_limit = '{seconds}s'\n\
+                 [[nemesis]]\nfault = 'pause'\ntargets = ['leader']\ninterval = '300ms'\nduration = '1s'\nwait_for = 'health'\n\
+                 [[nemesis]]\nfault = 'crash'\ntargets = ['one']\nafter = 'start'\nrole = 'others'\ninterval = '1ms'\nduration = '50ms'\n\
+                 within = '1s'\n{cue}\n"
+            )
+        };
+        until_shown(|| {
+            let shell = raft("none", &sequence(10, "at_learned_log = true"));
+            let called = shell.quorate("run w.toml --seed 1");
+            assert!(matches!(called.code, Some(0 | 2)), "{called:#?}");
+            let log = fs::read_to_string(shell.path(&format!("{}/merged.log", shell.only_run())))
+                .unwrap();
+            let of_nemesis: Vec<&str> =
+                log.lines().filter_map(|line| Some(line.split_once("(nemesis) ")?.1)).collect();
+            let strikes: Vec<_> =
+                of_nemesis.windows(2).filter(|pair| pair[0].starts_with("moment: ")).collect();
+            for pair in &strikes {
+                let node = pair[0].split(' ').nth(1).unwrap();
+                assert!(pair[1].starts_with("crash") && pair[1].contains(node), "{pair:?}");
+            }
+            or_miss(strikes.iter().any(|pair| pair[0].contains("term")), of_nemesis.join("\n"))
+        });
+        until_shown(|| {
+            let called = raft("none", &sequence(4, "at_log = 'abdicated'"))
+                .quorate("run w.toml --seed 1")
+                .ends(2);
+            or_miss(called.out.contains("abdicated"), called.out)
+        });
     }
-    let shell = copy_of("tests/live/flawed");
-    let called = shell.quorate("torture raft.toml --time-limit 90s --duration 5m --jobs 1").ends(2);
-    let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.contains("no run with random faults has ended"), "{called:#?}");
-    assert!(text.contains("did not end in time: torture/runs/2"), "{called:#?}");
+
+    #[test]
+    fn a_night_whose_only_run_is_its_probe_is_no_pass() {
+        if !is_possible() {
+            return;
+        }
+        let shell = copy_of("tests/live/flawed");
+        let called =
+            shell.quorate("torture raft.toml --time-limit 90s --duration 5m --jobs 1").ends(2);
+        let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains("no run with random faults has ended"), "{called:#?}");
+        assert!(text.contains("did not end in time: torture/runs/2"), "{called:#?}");
+    }
 }

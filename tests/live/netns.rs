@@ -62,37 +62,45 @@ fn the_kernel_drops_packets_from_partitioned_nodes() {
     assert_eq!(count(), 0);
 }
 
-#[test]
-fn workloads_have_the_expected_verdicts_in_namespaces() {
-    if !is_possible() {
-        return;
-    }
-    for (workload, headline) in [
-        ("first-steps/majority-abd", "✓ Linearizable"),
-        #[cfg(feature = "tls")]
-        ("live/tls", "✓ Linearizable"),
-        ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
-    ] {
+mod slow {
+    use super::*;
+
+    #[test]
+    fn workloads_have_the_expected_verdicts_in_namespaces() {
+        if !is_possible() {
+            return;
+        }
+        for (workload, headline) in [
+            ("first-steps/majority-abd", "✓ Linearizable"),
+            #[cfg(feature = "tls")]
+            ("live/tls", "✓ Linearizable"),
+            ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
+        ] {
+            let shell = Shell::new();
+            let workload = project(&format!("workloads/{workload}.toml"));
+            let run = format!("run {workload} --world netns --ops 2000 --time-limit 20s --seed 1");
+            let run = || shell.quorate(&run);
+            let called = if headline.starts_with('✗') {
+                until_shown(|| run().shows(0))
+            } else {
+                run().ends(0)
+            };
+            assert!(called.out.starts_with(headline), "{}", called.out);
+            assert_nothing_runs_in(&shell.path(""));
+        }
         let shell = Shell::new();
-        let workload = project(&format!("workloads/{workload}.toml"));
-        let run = format!("run {workload} --world netns --ops 2000 --time-limit 20s --seed 1");
-        let run = || shell.quorate(&run);
-        let called = if headline.starts_with('✗') {
-            until_shown(|| run().shows(0))
-        } else {
-            run().ends(0)
-        };
-        assert!(called.out.starts_with(headline), "{}", called.out);
-        assert_nothing_runs_in(&shell.path(""));
-    }
-    let shell = Shell::new();
-    let workload = project("workloads/first-steps/stale-read.toml");
-    let called = shell.quorate(&format!("run {workload} --world netns")).ends(254);
-    assert!(called.err.contains("--world netns cannot slow links down"), "{}", called.err);
-    for setting in ["bandwidth = 1000", "cut = \"reset\""] {
-        std::fs::write(shell.path("w.toml"), format!("[network]\n{setting}\n"))
-            .expect("it is writable");
-        let called = shell.quorate("run w.toml --world netns").ends(254);
-        assert!(called.err.contains("--world netns does not support network."), "{}", called.err);
+        let workload = project("workloads/first-steps/stale-read.toml");
+        let called = shell.quorate(&format!("run {workload} --world netns")).ends(254);
+        assert!(called.err.contains("--world netns cannot slow links down"), "{}", called.err);
+        for setting in ["bandwidth = 1000", "cut = \"reset\""] {
+            std::fs::write(shell.path("w.toml"), format!("[network]\n{setting}\n"))
+                .expect("it is writable");
+            let called = shell.quorate("run w.toml --world netns").ends(254);
+            assert!(
+                called.err.contains("--world netns does not support network."),
+                "{}",
+                called.err
+            );
+        }
     }
 }

@@ -124,20 +124,6 @@ fn settings_reach_the_server_and_weak_ones_pass_after_a_repair() {
 }
 
 #[test]
-fn a_comparison_has_a_row_for_each_file_and_states_the_overhead_of_a_program() {
-    if !is_possible() {
-        return;
-    }
-    let shell = stores("python3 -S client.py");
-    let result =
-        passes(&shell, "compare program.toml raft.toml --w 2 --rounds 1 --duration 1s --rate 100");
-    let [program, templates] = &result["cells"].as_array().unwrap()[..] else { panic!("{result}") };
-    assert_eq!(program["configuration"]["settings"], "program r=2 w=2");
-    assert!(program["client_cpu_ns"].is_u64() && templates["client_cpu_ns"].is_null(), "{result}");
-    assert_eq!(program["lost_writes"]["without_disk"], 0);
-}
-
-#[test]
 fn settings_of_requests_only_reach_clients_and_share_a_cluster() {
     if !is_possible() {
         return;
@@ -173,25 +159,6 @@ fn the_first_run_of_a_campaign_leaves_a_stale_replica_alone() {
     shell.quorate("torture w.toml --runs 1 --shrink-runs 0 --store sloppy").ends(1);
 }
 
-#[test]
-fn the_command_after_weak_settings_of_a_server_has_stronger_ones() {
-    if !is_possible() {
-        return;
-    }
-    let shell = copy_of("tests/live/flawed");
-    let all = (1..=3).flat_map(|r| (1..=3).map(move |w| (r, w)));
-    for (r, w) in all.filter(|(r, w)| r + w <= 3) {
-        let out = shell
-            .quorate(&format!("run quorum.toml -r {r} -w {w} --expect linearizable {SHORT}"))
-            .out;
-        let promise = "These settings guarantee linearizability:\n             quorate ";
-        let (_, next) = out.split_once(promise).expect(&out);
-        assert!(next.contains("--expect linearizable"), "{next}");
-        let command = next.replace('\\', "").split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(passes(&shell, &command)["promise"]["condition"], "linearizable");
-    }
-}
-
 /// Fails a campaign in which one node of this store is isolated, and returns the path of the text to file.
 fn issue_of_a_partition(shell: &Shell, store: &str, options: &str) -> String {
     let load = "[clients]\nrate = 60\ncount = 15\nkeys = 2\nmix = { read = 4, write = 1 }\ntimeout = '3s'\ntime_limit = '6s'\n";
@@ -201,59 +168,6 @@ fn issue_of_a_partition(shell: &Shell, store: &str, options: &str) -> String {
     let called = shell.quorate(&format!("torture w.toml --runs 1 --jobs 1 {options}")).ends(1);
     let issue = called.out.lines().find_map(|line| line.strip_prefix("to file"));
     issue.unwrap_or_else(|| panic!("{called:#?}")).trim().to_owned()
-}
-
-#[test]
-fn a_finding_that_the_settings_allow_is_not_to_be_filed() {
-    if !is_possible() {
-        return;
-    }
-    let shell = copy_of("tests/live/flawed");
-    let store = read(&shell, "quorum.toml");
-    let options = "-r 1 -w 2 --expect linearizable --shrink-runs 0";
-    let text = read(&shell, &issue_of_a_partition(&shell, &store, options));
-    assert!(text.contains(NO_BUG), "{text}");
-}
-
-#[test]
-fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
-    if !is_possible() {
-        return;
-    }
-    let shell = copy_of("tests/live/flawed");
-    // An isolated node of this store answers alone, after most of a second. Deletes would hide that its reads are stale.
-    let store = read(&shell, "quorum.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec ");
-    let issue = &issue_of_a_partition(&shell, &store, "--shrink-runs 3");
-    let (text, folder) = (read(&shell, issue), issue.trim_end_matches("/issue.md"));
-    for part in [
-        "| returned ",
-        "cannot reach",
-        "**the first affected write is acknowledged**",
-        "QUORATE_FLAW=sloppy-quorum",
-        "The finding came back in ",
-    ] {
-        assert!(text.contains(part), "{part} is not in {text}");
-    }
-    assert!(!text.contains(NO_BUG), "{text}");
-    for file in ["servers/n3/data.tar.gz", "servers/n1/command.txt", "log/n2.log", "schedule.toml"]
-    {
-        assert!(shell.path(&format!("{folder}/{file}")).is_file(), "{file}");
-    }
-    shell.quorate(&format!("run {folder}/reproduce.toml")).ends(1);
-
-    // The more rarely a finding came back, the more runs it takes to show that it is gone.
-    let saved = read(&shell, &format!("{folder}.toml"));
-    let (before, repeats) = saved.split_once("[finding.repeats]").expect("it was repeated");
-    let after = repeats.splitn(4, '\n').last().unwrap();
-    let needed = [10, 5, 1].map(|failures| {
-        let repeats = format!("[finding.repeats]\nfailures = {failures}\nruns = 10\n");
-        shell.write("rate.toml", [before, &repeats, after].concat());
-        let out = shell.quorate("regress rate.toml --time-limit 1ms").ends(2).out;
-        let words: Vec<&str> = out.split_whitespace().collect();
-        let told = words.windows(4).find(|it| it[..3] == ["after", "0", "of"]).expect(&out);
-        told[3].parse::<u32>().unwrap()
-    });
-    assert!(needed[0] < needed[1] && needed[1] < needed[2], "{needed:?}");
 }
 
 /// Campaigns of five minutes. What they find depends on the machine, so they belong to `.ci/weekly`.
@@ -317,5 +231,104 @@ mod at_length {
                 .any(|cell| cell["all"]["stale"]["value"].as_f64().unwrap() > 0.0)
         };
         assert!(is_stale("dangerous") && !is_stale("consistent"), "{}", results[1]);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_comparison_has_a_row_for_each_file_and_states_the_overhead_of_a_program() {
+        if !is_possible() {
+            return;
+        }
+        let shell = stores("python3 -S client.py");
+        let result = passes(
+            &shell,
+            "compare program.toml raft.toml --w 2 --rounds 1 --duration 1s --rate 100",
+        );
+        let [program, templates] = &result["cells"].as_array().unwrap()[..] else {
+            panic!("{result}")
+        };
+        assert_eq!(program["configuration"]["settings"], "program r=2 w=2");
+        assert!(
+            program["client_cpu_ns"].is_u64() && templates["client_cpu_ns"].is_null(),
+            "{result}"
+        );
+        assert_eq!(program["lost_writes"]["without_disk"], 0);
+    }
+
+    #[test]
+    fn the_command_after_weak_settings_of_a_server_has_stronger_ones() {
+        if !is_possible() {
+            return;
+        }
+        let shell = copy_of("tests/live/flawed");
+        let all = (1..=3).flat_map(|r| (1..=3).map(move |w| (r, w)));
+        for (r, w) in all.filter(|(r, w)| r + w <= 3) {
+            let out = shell
+                .quorate(&format!("run quorum.toml -r {r} -w {w} --expect linearizable {SHORT}"))
+                .out;
+            let promise = "These settings guarantee linearizability:\n             quorate ";
+            let (_, next) = out.split_once(promise).expect(&out);
+            assert!(next.contains("--expect linearizable"), "{next}");
+            let command = next.replace('\\', "").split_whitespace().collect::<Vec<_>>().join(" ");
+            assert_eq!(passes(&shell, &command)["promise"]["condition"], "linearizable");
+        }
+    }
+
+    #[test]
+    fn a_finding_that_the_settings_allow_is_not_to_be_filed() {
+        if !is_possible() {
+            return;
+        }
+        let shell = copy_of("tests/live/flawed");
+        let store = read(&shell, "quorum.toml");
+        let options = "-r 1 -w 2 --expect linearizable --shrink-runs 0";
+        let text = read(&shell, &issue_of_a_partition(&shell, &store, options));
+        assert!(text.contains(NO_BUG), "{text}");
+    }
+
+    #[test]
+    fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
+        if !is_possible() {
+            return;
+        }
+        let shell = copy_of("tests/live/flawed");
+        // An isolated node of this store answers alone, after most of a second. Deletes would hide that its reads are stale.
+        let store =
+            read(&shell, "quorum.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec ");
+        let issue = &issue_of_a_partition(&shell, &store, "--shrink-runs 3");
+        let (text, folder) = (read(&shell, issue), issue.trim_end_matches("/issue.md"));
+        for part in [
+            "| returned ",
+            "cannot reach",
+            "**the first affected write is acknowledged**",
+            "QUORATE_FLAW=sloppy-quorum",
+            "The finding came back in ",
+        ] {
+            assert!(text.contains(part), "{part} is not in {text}");
+        }
+        assert!(!text.contains(NO_BUG), "{text}");
+        for file in
+            ["servers/n3/data.tar.gz", "servers/n1/command.txt", "log/n2.log", "schedule.toml"]
+        {
+            assert!(shell.path(&format!("{folder}/{file}")).is_file(), "{file}");
+        }
+        shell.quorate(&format!("run {folder}/reproduce.toml")).ends(1);
+
+        // The more rarely a finding came back, the more runs it takes to show that it is gone.
+        let saved = read(&shell, &format!("{folder}.toml"));
+        let (before, repeats) = saved.split_once("[finding.repeats]").expect("it was repeated");
+        let after = repeats.splitn(4, '\n').last().unwrap();
+        let needed = [10, 5, 1].map(|failures| {
+            let repeats = format!("[finding.repeats]\nfailures = {failures}\nruns = 10\n");
+            shell.write("rate.toml", [before, &repeats, after].concat());
+            let out = shell.quorate("regress rate.toml --time-limit 1ms").ends(2).out;
+            let words: Vec<&str> = out.split_whitespace().collect();
+            let told = words.windows(4).find(|it| it[..3] == ["after", "0", "of"]).expect(&out);
+            told[3].parse::<u32>().unwrap()
+        });
+        assert!(needed[0] < needed[1] && needed[1] < needed[2], "{needed:?}");
     }
 }

@@ -166,48 +166,6 @@ fn serve(shell: &Shell, net: &Netns, id: u16) -> Child {
 }
 
 #[test]
-fn workloads_have_the_expected_verdicts_on_remote_hosts() {
-    let Some(hosts) = Hosts::start() else { return };
-    for (workload, headline) in [
-        ("first-steps/majority-abd", "✓ Linearizable"),
-        #[cfg(feature = "tls")]
-        ("live/tls", "✓ Linearizable"),
-        ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
-    ] {
-        let workload = project(&format!("workloads/{workload}.toml"));
-        let called = if headline.starts_with('✗') {
-            let arguments = format!("run {workload} --ops 2000 --time-limit 20s --seed 1");
-            until_shown(|| hosts.quorate(&arguments).shows(0))
-        } else {
-            // A pass needs writes between the faults, and a restart over SSH is slow on a busy machine.
-            let text = fs::read_to_string(workload).expect("it is readable");
-            let text = text.replace("interval = \"1s\"\n", "").replace("timeout = \"1s\"\n", "");
-            let text = text.replace("[clients]", "[clients]\ntimeout = \"1s\"");
-            let calmer = text.replace("[[nemesis]]", "[[nemesis]]\ninterval = \"2s\"");
-            hosts.shell.write("calmer.toml", calmer);
-            hosts.quorate("run calmer.toml --duration 15s --seed 1").ends(0)
-        };
-        assert!(called.out.starts_with(headline), "{}", called.out);
-        assert!(called.out.contains(&format!("--hosts {}", hosts.addresses())), "{}", called.out);
-        hosts.assert_clean();
-    }
-}
-
-#[test]
-fn wiping_all_disks_is_caught_with_every_seed() {
-    let Some(hosts) = Hosts::start() else { return };
-    let workload = "[clients]\ntime_limit = \"3s\"\nrate = 300.0\n[[nemesis]]\nfault = \"wipe\"\n\
-                    targets = [\"all\"]\ninterval = \"1500ms\"\nduration = \"200ms\"\n";
-    hosts.shell.write("wiped.toml", workload);
-    for seed in 1..=10 {
-        let called = hosts.quorate(&format!("run wiped.toml --seed {seed}")).ends(1);
-        // The anomaly depends on the seed: some reads miss a write that others still return.
-        let caught = "✗ Not linearizable: ";
-        assert!(called.out.starts_with(caught), "seed {seed}: {}", called.out);
-    }
-}
-
-#[test]
 fn a_killed_harness_leaves_nothing_on_its_hosts() {
     let Some(hosts) = Hosts::start() else { return };
     let workload = project("workloads/first-steps/majority-abd.toml");
@@ -251,4 +209,55 @@ fn unusable_hosts_are_reported_by_name() {
     assert!(deaf.err.contains("host 127.0.0.1: "), "{}", deaf.err);
     assert!(deaf.err.contains("Connection refused"), "{}", deaf.err);
     assert!(deaf.err.contains("to log in without a password"), "{}", deaf.err);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn workloads_have_the_expected_verdicts_on_remote_hosts() {
+        let Some(hosts) = Hosts::start() else { return };
+        for (workload, headline) in [
+            ("first-steps/majority-abd", "✓ Linearizable"),
+            #[cfg(feature = "tls")]
+            ("live/tls", "✓ Linearizable"),
+            ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
+        ] {
+            let workload = project(&format!("workloads/{workload}.toml"));
+            let called = if headline.starts_with('✗') {
+                let arguments = format!("run {workload} --ops 2000 --time-limit 20s --seed 1");
+                until_shown(|| hosts.quorate(&arguments).shows(0))
+            } else {
+                // A pass needs writes between the faults, and a restart over SSH is slow on a busy machine.
+                let text = fs::read_to_string(workload).expect("it is readable");
+                let text =
+                    text.replace("interval = \"1s\"\n", "").replace("timeout = \"1s\"\n", "");
+                let text = text.replace("[clients]", "[clients]\ntimeout = \"1s\"");
+                let calmer = text.replace("[[nemesis]]", "[[nemesis]]\ninterval = \"2s\"");
+                hosts.shell.write("calmer.toml", calmer);
+                hosts.quorate("run calmer.toml --duration 15s --seed 1").ends(0)
+            };
+            assert!(called.out.starts_with(headline), "{}", called.out);
+            assert!(
+                called.out.contains(&format!("--hosts {}", hosts.addresses())),
+                "{}",
+                called.out
+            );
+            hosts.assert_clean();
+        }
+    }
+
+    #[test]
+    fn wiping_all_disks_is_caught_with_every_seed() {
+        let Some(hosts) = Hosts::start() else { return };
+        let workload = "[clients]\ntime_limit = \"3s\"\nrate = 300.0\n[[nemesis]]\nfault = \"wipe\"\n\
+                        targets = [\"all\"]\ninterval = \"1500ms\"\nduration = \"200ms\"\n";
+        hosts.shell.write("wiped.toml", workload);
+        for seed in 1..=10 {
+            let called = hosts.quorate(&format!("run wiped.toml --seed {seed}")).ends(1);
+            // The anomaly depends on the seed: some reads miss a write that others still return.
+            let caught = "✗ Not linearizable: ";
+            assert!(called.out.starts_with(caught), "seed {seed}: {}", called.out);
+        }
+    }
 }

@@ -197,7 +197,7 @@ fn a_fault_of_the_file_reveals_lost_writes_and_a_forbidden_line_has_its_context(
 }
 
 /// They take longer, or depend on how much the machine gets done in a second.
-mod slowly {
+mod slow {
     use super::{OFFERS, assert_twins, fs, gateway, is_possible, read_json, store, with_flaw};
     use super::{Shell, make_readable};
 

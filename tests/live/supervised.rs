@@ -123,38 +123,6 @@ fn long_run(shell: &Shell) -> Child {
 }
 
 #[test]
-fn the_next_harness_cleans_up_after_a_killed_one_but_not_a_running_one() {
-    if !has_python() {
-        return;
-    }
-    let (killed, other) = (Shell::new(), Shell::new());
-    let (mut child, mut alive) = (long_run(&killed), long_run(&other));
-    let all = running_in(&killed.path(""));
-    let supervises = |(_, line): &&(u32, String)| line.contains(" supervise ");
-    let mut quorate: Vec<u32> = all.iter().filter(supervises).map(|(id, _)| *id).collect();
-    assert_eq!(quorate.len(), 3, "{all:?}");
-    quorate.push(child.id());
-    kill(&quorate);
-    child.wait().expect("it ends");
-    // Without a cleanup, its nodes would run forever.
-    other.quorate("doctor --store elsewhere").ends(0);
-    assert_nothing_runs_in(&killed.path(""));
-    assert!(alive.try_wait().expect("chmod").is_none(), "the other harness has ended");
-    let run = killed.only_run();
-    assert!(killed.path(&format!("{run}/disks")).exists(), "another user's state is read");
-    killed.quorate("doctor --store elsewhere").ends(0);
-    assert!(!killed.path(&format!("{run}/disks")).exists(), "the link leads nowhere");
-    let run = other.only_run();
-    assert!(other.path(&format!("{run}/disks")).exists(), "data in use is removed");
-    assert_eq!(running_in(&other.path("")).iter().filter(|one| supervises(one)).count(), 3);
-    alive.kill().expect("it runs");
-    alive.wait().expect("it ends");
-    assert_nothing_runs_in(&other.path(""));
-    let stopped = fs::read_to_string(other.path("stopped")).expect("nodes are stopped");
-    assert_eq!(stopped.lines().count(), 3, "{stopped}");
-}
-
-#[test]
 fn leftover_data_is_found_in_the_store_without_a_state_directory() {
     let shell = Shell::new();
     let workload = project("workloads/first-steps/majority-abd.toml");
@@ -172,4 +140,40 @@ fn leftover_data_is_found_in_the_store_without_a_state_directory() {
         format!("run {workload} --world processes --ops 50 --time-limit 1s --nemesis none --quiet");
     shell.quorate(&next);
     assert!(!left().any(|entry| entry.file_name().display().to_string().starts_with("disks")));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn the_next_harness_cleans_up_after_a_killed_one_but_not_a_running_one() {
+        if !has_python() {
+            return;
+        }
+        let (killed, other) = (Shell::new(), Shell::new());
+        let (mut child, mut alive) = (long_run(&killed), long_run(&other));
+        let all = running_in(&killed.path(""));
+        let supervises = |(_, line): &&(u32, String)| line.contains(" supervise ");
+        let mut quorate: Vec<u32> = all.iter().filter(supervises).map(|(id, _)| *id).collect();
+        assert_eq!(quorate.len(), 3, "{all:?}");
+        quorate.push(child.id());
+        kill(&quorate);
+        child.wait().expect("it ends");
+        // Without a cleanup, its nodes would run forever.
+        other.quorate("doctor --store elsewhere").ends(0);
+        assert_nothing_runs_in(&killed.path(""));
+        assert!(alive.try_wait().expect("chmod").is_none(), "the other harness has ended");
+        let run = killed.only_run();
+        assert!(killed.path(&format!("{run}/disks")).exists(), "another user's state is read");
+        killed.quorate("doctor --store elsewhere").ends(0);
+        assert!(!killed.path(&format!("{run}/disks")).exists(), "the link leads nowhere");
+        let run = other.only_run();
+        assert!(other.path(&format!("{run}/disks")).exists(), "data in use is removed");
+        assert_eq!(running_in(&other.path("")).iter().filter(|one| supervises(one)).count(), 3);
+        alive.kill().expect("it runs");
+        alive.wait().expect("it ends");
+        assert_nothing_runs_in(&other.path(""));
+        let stopped = fs::read_to_string(other.path("stopped")).expect("nodes are stopped");
+        assert_eq!(stopped.lines().count(), 3, "{stopped}");
+    }
 }

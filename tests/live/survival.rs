@@ -110,25 +110,6 @@ fn kill(kind: &str, number: u64, seed: Seed) {
 }
 
 #[test]
-fn a_harness_killed_at_any_time_leaves_only_its_history() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
-    let (kills, seed) = (number("QUORATE_KILLS").unwrap_or(KILLS), number("QUORATE_SEED"));
-    let seed = Seed(seed.unwrap_or_else(|| u64::from(std::process::id())));
-    println!("QUORATE_SEED={seed} reproduces these times");
-    let kinds = kinds();
-    let numbers: Vec<u64> = (0..kills).collect();
-    for together in numbers.chunks(TOGETHER) {
-        std::thread::scope(|scope| {
-            for number in together {
-                // Each kind is killed during its start and later.
-                let kind = &kinds[(number / 2) as usize % kinds.len()];
-                scope.spawn(move || kill(kind, *number, seed));
-            }
-        });
-    }
-}
-
-#[test]
 fn ctrl_c_stops_the_nodes_and_checks_the_history() {
     let shell = Shell::new();
     let child = start(&shell, 1);
@@ -153,30 +134,56 @@ fn ctrl_c_stops_the_nodes_and_checks_the_history() {
     assert_nothing_runs_in(&shell.path(""));
 }
 
-#[test]
-fn a_full_disk_stops_a_run_and_keeps_the_history() {
-    let mut mount = Command::new("unshare");
-    mount.args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]);
-    if !mount.status().is_ok_and(|status| status.success()) {
-        skip("user namespaces, for a small disk");
-        return;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_harness_killed_at_any_time_leaves_only_its_history() {
+        let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
+        let (kills, seed) = (number("QUORATE_KILLS").unwrap_or(KILLS), number("QUORATE_SEED"));
+        let seed = Seed(seed.unwrap_or_else(|| u64::from(std::process::id())));
+        println!("QUORATE_SEED={seed} reproduces these times");
+        let kinds = kinds();
+        let numbers: Vec<u64> = (0..kills).collect();
+        for together in numbers.chunks(TOGETHER) {
+            std::thread::scope(|scope| {
+                for number in together {
+                    // Each kind is killed during its start and later.
+                    let kind = &kinds[(number / 2) as usize % kinds.len()];
+                    scope.spawn(move || kill(kind, *number, seed));
+                }
+            });
+        }
     }
-    let shell = Shell::new();
-    fs::create_dir(shell.path("store")).expect("it is writable");
-    let workload = project("workloads/first-steps/stale-read.toml");
-    let program = env!("CARGO_BIN_EXE_quorate");
-    // The history is checked inside the namespace, since the small disk disappears with it.
-    let script = format!(
-        "mount -t tmpfs -o size=24m none store && {program} run {workload} {LONG} 1; code=$?; \
-         {program} check store/*/history.jsonl >&2; ls store/*/ >&2; exit $code"
-    );
-    let mut command = Command::new("unshare");
-    command.args(["-rm", "sh", "-c", &script]).current_dir(shell.path(""));
-    let output = command.stdin(Stdio::null()).output().expect("there is an unshare");
-    let err = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(254), "{err}");
-    assert!(err.contains("o space left on device") || err.contains("no storage space"), "{err}");
-    assert!(err.contains("the history recorded so far is in store/"), "{err}");
-    assert!(err.contains("operations on"), "nothing is readable: {err}");
-    assert_nothing_runs_in(&shell.path(""));
+
+    #[test]
+    fn a_full_disk_stops_a_run_and_keeps_the_history() {
+        let mut mount = Command::new("unshare");
+        mount.args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]);
+        if !mount.status().is_ok_and(|status| status.success()) {
+            skip("user namespaces, for a small disk");
+            return;
+        }
+        let shell = Shell::new();
+        fs::create_dir(shell.path("store")).expect("it is writable");
+        let workload = project("workloads/first-steps/stale-read.toml");
+        let program = env!("CARGO_BIN_EXE_quorate");
+        // The history is checked inside the namespace, since the small disk disappears with it.
+        let script = format!(
+            "mount -t tmpfs -o size=24m none store && {program} run {workload} {LONG} 1; code=$?; \
+             {program} check store/*/history.jsonl >&2; ls store/*/ >&2; exit $code"
+        );
+        let mut command = Command::new("unshare");
+        command.args(["-rm", "sh", "-c", &script]).current_dir(shell.path(""));
+        let output = command.stdin(Stdio::null()).output().expect("there is an unshare");
+        let err = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(254), "{err}");
+        assert!(
+            err.contains("o space left on device") || err.contains("no storage space"),
+            "{err}"
+        );
+        assert!(err.contains("the history recorded so far is in store/"), "{err}");
+        assert!(err.contains("operations on"), "nothing is readable: {err}");
+        assert_nothing_runs_in(&shell.path(""));
+    }
 }

@@ -305,23 +305,6 @@ fn majority_quorums_are_linearizable_under_crashes_and_partitions() {
 }
 
 #[test]
-fn weak_configurations_show_the_expected_anomalies() {
-    for (workload, options) in [
-        ("first-steps/stale-read", ""),
-        ("live/order-kept", "--ops 1000"),
-        ("first-steps/lost-write-clock-skew", "--ops 3000"),
-        ("first-steps/lost-write-unsynced", ""),
-        ("first-steps/lost-write-wiped", "--ops 3000"),
-    ] {
-        let shell = Shell::new();
-        let workload = project(&format!("workloads/{workload}.toml"));
-        let run = format!("run {workload} --world processes --seed 1 {options}");
-        let called = until_shown(|| shell.quorate(&run).shows(0));
-        assert!(called.out.starts_with("✗ Not linearizable, as expected: "), "{}", called.out);
-    }
-}
-
-#[test]
 fn settings_that_need_the_simulator_are_rejected() {
     let shell = Shell::new();
     shell.write("lossy.toml", "[network]\nloss = 0.1\n");
@@ -331,4 +314,25 @@ fn settings_that_need_the_simulator_are_rejected() {
     let called = shell.quorate(&format!("run {script} --world processes")).ends(254);
     assert!(called.err.contains("expected --world sim"), "{}", called.err);
     assert!(!shell.path("store").exists());
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn weak_configurations_show_the_expected_anomalies() {
+        for (workload, options) in [
+            ("first-steps/stale-read", ""),
+            ("live/order-kept", "--ops 1000"),
+            ("first-steps/lost-write-clock-skew", "--ops 3000"),
+            ("first-steps/lost-write-unsynced", ""),
+            ("first-steps/lost-write-wiped", "--ops 3000"),
+        ] {
+            let shell = Shell::new();
+            let workload = project(&format!("workloads/{workload}.toml"));
+            let run = format!("run {workload} --world processes --seed 1 {options}");
+            let called = until_shown(|| shell.quorate(&run).shows(0));
+            assert!(called.out.starts_with("✗ Not linearizable, as expected: "), "{}", called.out);
+        }
+    }
 }

@@ -80,17 +80,6 @@ fn check(page: &Path) -> usize {
 }
 
 #[test]
-fn commands_print_the_documented_output() {
-    let pages = fs::read_dir(root().join("docs")).expect("it is readable");
-    let pages = pages.map(|entry| entry.expect("it is readable").path());
-    let mut pages: Vec<PathBuf> =
-        pages.filter(|page| page.extension() == Some("md".as_ref())).collect();
-    pages.push(root().join("README.md"));
-    let commands: usize = pages.iter().map(|page| check(page)).sum();
-    assert!(commands > 10, "only {commands} commands");
-}
-
-#[test]
 fn links_to_files_are_not_broken() {
     let mut folders = vec![root().to_owned()];
     let mut broken = Vec::new();
@@ -179,4 +168,19 @@ fn the_guide_is_short_and_quotes_its_rust_test() {
         pages.map(|page| read(&format!("docs/{page}")).split_whitespace().count()).sum();
     assert!((10_000..=30_000).contains(&words), "{words}");
     assert!(read("docs/histories.md").contains(&read("checker/tests/own_history.rs")));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn commands_print_the_documented_output() {
+        let pages = fs::read_dir(root().join("docs")).expect("it is readable");
+        let pages = pages.map(|entry| entry.expect("it is readable").path());
+        let mut pages: Vec<PathBuf> =
+            pages.filter(|page| page.extension() == Some("md".as_ref())).collect();
+        pages.push(root().join("README.md"));
+        let commands: usize = pages.iter().map(|page| check(page)).sum();
+        assert!(commands > 10, "only {commands} commands");
+    }
 }

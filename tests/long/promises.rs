@@ -213,14 +213,6 @@ fn guarantees_hold_under_every_nemesis() {
     assert_kept(&all, FEW, &NEMESES, full_or(4, 1));
 }
 
-#[test]
-fn guarantees_of_ordered_protocols_hold_under_every_nemesis() {
-    let nemeses = [&NEMESES[..], &[LONG_CUTS]].concat();
-    assert_kept(&all_or_each(ordered_clusters(3), 3), MANY, &nemeses, full_or(2, 1));
-    let more = ["raft", "primary", "chain"].map(|name| format!("protocol = \"{name}\"\nnodes = 5"));
-    assert_kept(&more, FEW, &nemeses, full_or(8, 4));
-}
-
 fn assert_kept(clusters: &[String], clients: &str, nemeses: &[&str], seeds: u64) {
     let mut linearizable = 0;
     for cluster in clusters {
@@ -331,20 +323,6 @@ fn is_hard_to_break(cluster: &str) -> bool {
     has("gifford") && has("nodes = 4") || has("masking") && has("forged")
 }
 
-#[test]
-fn conditions_above_the_guarantee_can_be_violated() {
-    let others = other_clusters().into_iter().filter(|cluster| !is_hard_to_break(cluster));
-    let all = all_or_each([clusters(4), others.collect()].concat(), 7);
-    let nemeses = [&NEMESES[1..], &[BLINKS]].concat();
-    assert_violated_above_the_guarantee(&all, FEW, &nemeses);
-}
-
-#[test]
-fn conditions_above_the_guarantee_of_ordered_protocols_can_be_violated() {
-    let nemeses = [&NEMESES[1..], &[LONG_CUTS]].concat();
-    assert_violated_above_the_guarantee(&all_or_each(ordered_clusters(3), 7), MANY, &nemeses);
-}
-
 fn assert_violated_above_the_guarantee(clusters: &[String], clients: &str, nemeses: &[&str]) {
     const SEEDS: u64 = 400;
     let mut never = Vec::new();
@@ -376,4 +354,31 @@ fn assert_violated_above_the_guarantee(clusters: &[String], clients: &str, nemes
         }
     }
     assert!(never.is_empty(), "never violated in {SEEDS} runs:\n{}", never.join("\n\n"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn guarantees_of_ordered_protocols_hold_under_every_nemesis() {
+        let nemeses = [&NEMESES[..], &[LONG_CUTS]].concat();
+        assert_kept(&all_or_each(ordered_clusters(3), 3), MANY, &nemeses, full_or(2, 1));
+        let more =
+            ["raft", "primary", "chain"].map(|name| format!("protocol = \"{name}\"\nnodes = 5"));
+        assert_kept(&more, FEW, &nemeses, full_or(8, 4));
+    }
+
+    #[test]
+    fn conditions_above_the_guarantee_can_be_violated() {
+        let others = other_clusters().into_iter().filter(|cluster| !is_hard_to_break(cluster));
+        let all = all_or_each([clusters(4), others.collect()].concat(), 7);
+        let nemeses = [&NEMESES[1..], &[BLINKS]].concat();
+        assert_violated_above_the_guarantee(&all, FEW, &nemeses);
+    }
+
+    #[test]
+    fn conditions_above_the_guarantee_of_ordered_protocols_can_be_violated() {
+        let nemeses = [&NEMESES[1..], &[LONG_CUTS]].concat();
+        assert_violated_above_the_guarantee(&all_or_each(ordered_clusters(3), 7), MANY, &nemeses);
+    }
 }

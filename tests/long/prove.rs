@@ -197,15 +197,19 @@ fn no_reduction_loses_a_history() {
     }
 }
 
-#[test]
-fn only_joint_membership_changes_lose_no_writes() {
-    let change = |how: &str| {
-        let cluster = format!(
-            "protocol = \"members\"\nnodes = [\"A\", \"B\"]\nmembers = [\"A\"]\n\
-             new_members = [\"B\"]\nchange = \"{how}\""
-        );
-        question(&cluster, 1, 1, Bounds { timers: 2, ..QUIET })
-    };
-    assert_clean(&change("joint"));
-    found(&change("alone"), Anomaly::StaleRead);
+mod slow {
+    use super::*;
+
+    #[test]
+    fn only_joint_membership_changes_lose_no_writes() {
+        let change = |how: &str| {
+            let cluster = format!(
+                "protocol = \"members\"\nnodes = [\"A\", \"B\"]\nmembers = [\"A\"]\n\
+                 new_members = [\"B\"]\nchange = \"{how}\""
+            );
+            question(&cluster, 1, 1, Bounds { timers: 2, ..QUIET })
+        };
+        assert_clean(&change("joint"));
+        found(&change("alone"), Anomaly::StaleRead);
+    }
 }

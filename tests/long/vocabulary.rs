@@ -197,11 +197,6 @@ fn violated(case: &Case) -> Vec<String> {
     violated
 }
 
-#[test]
-fn guarantees_hold_under_every_nemesis() {
-    assert_none(&faults(violated));
-}
-
 /// Runs a script in which a write is read, lost in a power failure, and arrives after the next write has chosen its
 /// version. Random faults almost never do this.
 fn with_a_late_write(cluster: &str) -> Judged {
@@ -315,11 +310,6 @@ fn never_lost(case: &Case) -> Option<String> {
     (!is_lost).then(|| "a failover may lose acknowledged writes, but never did".to_owned())
 }
 
-#[test]
-fn conditions_above_the_guarantee_can_be_violated() {
-    assert_none(&faults(never_failed));
-}
-
 /// All sets of `size` of `n` nodes.
 fn subsets(n: u16, size: u16) -> Vec<Vec<NodeId>> {
     let sets = (0..1_u32 << n).filter(|set| set.count_ones() == u32::from(size));
@@ -377,7 +367,21 @@ fn not_survived(case: &Case) -> Vec<String> {
     wrong
 }
 
-#[test]
-fn exactly_the_claimed_number_of_failures_is_tolerated() {
-    assert_none(&faults(not_survived));
+mod slow {
+    use super::*;
+
+    #[test]
+    fn guarantees_hold_under_every_nemesis() {
+        assert_none(&faults(violated));
+    }
+
+    #[test]
+    fn conditions_above_the_guarantee_can_be_violated() {
+        assert_none(&faults(never_failed));
+    }
+
+    #[test]
+    fn exactly_the_claimed_number_of_failures_is_tolerated() {
+        assert_none(&faults(not_survived));
+    }
 }

@@ -83,40 +83,6 @@ fn sent(ledger: &Value, what: &str) -> u64 {
 }
 
 #[test]
-fn traffic_by_node_is_stored_and_plotted() {
-    let reports = Reports::new();
-    let protocols = ["anti-entropy", "lww-read-repair", "sloppy", "chain"];
-    for protocol in protocols {
-        let workload = super::project(&format!("workloads/protocols/{protocol}.toml"));
-        let page = reports.of_run(protocol, &format!("{workload} --seed 1"));
-        let read = |name: &str| -> Value {
-            let text = fs::read_to_string(page.with_file_name(name)).expect("it is there");
-            serde_json::from_str(&text).expect("it is JSON")
-        };
-        let (ledger, verdict) = (read("traffic.json"), read("verdict.json"));
-        assert_eq!(ledger["nodes"][0]["name"], "n1");
-        for what in ["messages", "bytes"] {
-            assert_eq!(json!(sent(&ledger, what)), verdict["traffic"][what], "{protocol}: {what}");
-        }
-        let (repairs, all) = (sent(&ledger, "repairs"), sent(&ledger, "messages"));
-        assert_eq!(repairs > 0, protocol != "chain", "{protocol}: {repairs}");
-        assert!(repairs < all / 2, "{protocol}: {repairs} of {all}");
-        let text = fs::read_to_string(&page).expect("there is a report");
-        assert_eq!(text.contains("repair, all nodes"), repairs > 0, "{protocol}");
-    }
-    let run = reports.of_run("store", "--seed 7 --ops 300").with_file_name("");
-    let again = |expected: i32| {
-        assert_eq!(reports.quorate(&format!("report {} -o again.html", run.display())), expected);
-        fs::read_to_string(reports.path("again.html")).expect("there is a report")
-    };
-    assert!(again(0).contains("Messages by node"));
-    fs::write(run.join("traffic.json"), "{}").expect("it is writable");
-    again(254);
-    fs::remove_file(run.join("traffic.json")).expect("it was there");
-    assert!(!again(0).contains("Messages by node"));
-}
-
-#[test]
 fn report_writes_junit_and_markdown() {
     let reports = Reports::new();
     let run = reports.of_run("store", "--seed 7 --ops 300").with_file_name("");
@@ -143,4 +109,49 @@ fn invalid_input_is_rejected() {
     let page = reports.of_run("store", "--seed 7 --ops 300");
     fs::remove_file(page.with_file_name("verdict.json")).expect("it was there");
     assert_eq!(reports.quorate(&format!("report {}", page.with_file_name("").display())), 254);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn traffic_by_node_is_stored_and_plotted() {
+        let reports = Reports::new();
+        let protocols = ["anti-entropy", "lww-read-repair", "sloppy", "chain"];
+        for protocol in protocols {
+            let workload = super::super::project(&format!("workloads/protocols/{protocol}.toml"));
+            let page = reports.of_run(protocol, &format!("{workload} --seed 1"));
+            let read = |name: &str| -> Value {
+                let text = fs::read_to_string(page.with_file_name(name)).expect("it is there");
+                serde_json::from_str(&text).expect("it is JSON")
+            };
+            let (ledger, verdict) = (read("traffic.json"), read("verdict.json"));
+            assert_eq!(ledger["nodes"][0]["name"], "n1");
+            for what in ["messages", "bytes"] {
+                assert_eq!(
+                    json!(sent(&ledger, what)),
+                    verdict["traffic"][what],
+                    "{protocol}: {what}"
+                );
+            }
+            let (repairs, all) = (sent(&ledger, "repairs"), sent(&ledger, "messages"));
+            assert_eq!(repairs > 0, protocol != "chain", "{protocol}: {repairs}");
+            assert!(repairs < all / 2, "{protocol}: {repairs} of {all}");
+            let text = fs::read_to_string(&page).expect("there is a report");
+            assert_eq!(text.contains("repair, all nodes"), repairs > 0, "{protocol}");
+        }
+        let run = reports.of_run("store", "--seed 7 --ops 300").with_file_name("");
+        let again = |expected: i32| {
+            assert_eq!(
+                reports.quorate(&format!("report {} -o again.html", run.display())),
+                expected
+            );
+            fs::read_to_string(reports.path("again.html")).expect("there is a report")
+        };
+        assert!(again(0).contains("Messages by node"));
+        fs::write(run.join("traffic.json"), "{}").expect("it is writable");
+        again(254);
+        fs::remove_file(run.join("traffic.json")).expect("it was there");
+        assert!(!again(0).contains("Messages by node"));
+    }
 }

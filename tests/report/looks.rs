@@ -33,30 +33,6 @@ fn pictures(browser: &Browser, page: &Path, name: &str) {
 }
 
 #[test]
-fn a_valid_report_starts_with_the_guarantee() {
-    in_browser(|browser| {
-        let page = Reports::new();
-        let page = (page.valid(), page);
-        pictures(browser, &page.0, "valid");
-        let heading = browser.text("h1");
-        assert!(heading.contains("Linearizable under "), "{heading}");
-        assert!(browser.text(".facts").contains("R + W = 2 + 2 = 4 > N = 3"));
-        assert_eq!(browser.value("document.querySelector('#counterexample')"), json!(null));
-        assert_eq!(browser.value("document.querySelectorAll('.plot svg').length"), json!(7));
-        assert_eq!(browser.text(".title .nodes"), "Simulated");
-        for legend in ["#timeline .legend", "#plot-quantiles .legend"] {
-            let legend = browser.text(legend);
-            assert!(
-                legend.contains("fault: partition") && legend.contains("fault: crash"),
-                "{legend}"
-            );
-        }
-        let tints = "new Set([...document.querySelectorAll('.strip')].map(it => getComputedStyle(it).fill)).size";
-        assert_eq!(browser.value(tints), json!(2));
-    });
-}
-
-#[test]
 fn an_invalid_report_shows_a_counterexample() {
     in_browser(|browser| {
         let reports = Reports::new();
@@ -85,33 +61,6 @@ fn an_invalid_report_shows_a_counterexample() {
 }
 
 #[test]
-fn an_inconclusive_report_has_no_proof() {
-    in_browser(|browser| {
-        let reports = Reports::new();
-        pictures(browser, &reports.unknown(), "unknown");
-        let heading = browser.text("h1");
-        assert!(heading.contains("Inconclusive: the check ran out of its budget"), "{heading}");
-        browser.click("#step-on");
-        let detail = browser.text("#detail");
-        assert!(detail.contains("there is no proof"), "{detail}");
-    });
-}
-
-#[test]
-fn a_report_of_100_000_operations_opens() {
-    in_browser(|browser| {
-        let reports = Reports::new();
-        let page = reports.of_run("large", "--seed 3 --ops 100000");
-        let size = fs::metadata(&page).expect("it is there").len();
-        assert!(size < 3_000_000, "{size} bytes");
-        let took = browser.open(&page);
-        browser.click("#zoom-in");
-        browser.until("document.querySelector('#lanes').dataset.from > 0");
-        println!("100,000 operations: {size} bytes, opened and drawn in {} ms", took.as_millis());
-    });
-}
-
-#[test]
 fn both_quorums_and_the_cause_are_in_view_at_once() {
     in_browser(|browser| {
         for (n, r, w) in [(3, 1, 2), (5, 2, 3)] {
@@ -132,4 +81,62 @@ fn both_quorums_and_the_cause_are_in_view_at_once() {
             }
         }
     });
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_valid_report_starts_with_the_guarantee() {
+        in_browser(|browser| {
+            let page = Reports::new();
+            let page = (page.valid(), page);
+            pictures(browser, &page.0, "valid");
+            let heading = browser.text("h1");
+            assert!(heading.contains("Linearizable under "), "{heading}");
+            assert!(browser.text(".facts").contains("R + W = 2 + 2 = 4 > N = 3"));
+            assert_eq!(browser.value("document.querySelector('#counterexample')"), json!(null));
+            assert_eq!(browser.value("document.querySelectorAll('.plot svg').length"), json!(7));
+            assert_eq!(browser.text(".title .nodes"), "Simulated");
+            for legend in ["#timeline .legend", "#plot-quantiles .legend"] {
+                let legend = browser.text(legend);
+                assert!(
+                    legend.contains("fault: partition") && legend.contains("fault: crash"),
+                    "{legend}"
+                );
+            }
+            let tints = "new Set([...document.querySelectorAll('.strip')].map(it => getComputedStyle(it).fill)).size";
+            assert_eq!(browser.value(tints), json!(2));
+        });
+    }
+
+    #[test]
+    fn an_inconclusive_report_has_no_proof() {
+        in_browser(|browser| {
+            let reports = Reports::new();
+            pictures(browser, &reports.unknown(), "unknown");
+            let heading = browser.text("h1");
+            assert!(heading.contains("Inconclusive: the check ran out of its budget"), "{heading}");
+            browser.click("#step-on");
+            let detail = browser.text("#detail");
+            assert!(detail.contains("there is no proof"), "{detail}");
+        });
+    }
+
+    #[test]
+    fn a_report_of_100_000_operations_opens() {
+        in_browser(|browser| {
+            let reports = Reports::new();
+            let page = reports.of_run("large", "--seed 3 --ops 100000");
+            let size = fs::metadata(&page).expect("it is there").len();
+            assert!(size < 3_000_000, "{size} bytes");
+            let took = browser.open(&page);
+            browser.click("#zoom-in");
+            browser.until("document.querySelector('#lanes').dataset.from > 0");
+            println!(
+                "100,000 operations: {size} bytes, opened and drawn in {} ms",
+                took.as_millis()
+            );
+        });
+    }
 }

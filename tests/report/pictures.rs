@@ -57,24 +57,6 @@ fn names(paths: &BTreeSet<PathBuf>) -> BTreeSet<&str> {
     paths.iter().filter_map(|path| path.file_name()?.to_str()).collect()
 }
 
-#[test]
-fn svg_images_match_the_output_of_their_commands() {
-    let reports = Reports::new();
-    perform(&reports, 0);
-    let made = files(&reports.path(""), "svg");
-    for path in &made {
-        let name = path.file_name().expect("it has a name");
-        let picture = fs::read_to_string(path).expect("it is readable");
-        let kept = kept().join(name);
-        if env::var_os("UPDATE_EXPECT").is_some() {
-            fs::write(&kept, &picture).expect("it is writable");
-        }
-        let kept = fs::read_to_string(kept).unwrap_or_default();
-        assert!(kept == picture, "{} differs from the output of its command", name.display());
-    }
-    assert_eq!(names(&made), names(&files(&kept(), "svg")), "the commands produce every image");
-}
-
 /// The width and height of a PNG file, which must show more than an empty page.
 fn size(path: &Path) -> (u32, u32) {
     let file = fs::read(path).expect("it is there");
@@ -137,23 +119,6 @@ impl Drop for Going {
 /// The report of the only run in a store.
 fn report(reports: &Reports, store: &str) -> PathBuf {
     reports.path(store).join(runs(reports, store).remove(0)).join("report.html")
-}
-
-#[test]
-fn screenshots_can_be_regenerated() {
-    in_browser(|browser| {
-        let reports = Reports::new();
-        perform(&reports, 1);
-        browser.look(LOOKS[0].of_width(WIDTH));
-        let mut album = Album { browser, taken: BTreeSet::new() };
-        of_violation(&mut album, &report(&reports, "stale"));
-        of_whole_run(&mut album, &report(&reports, "kept"));
-        of_two_runs(&mut album, &reports);
-        of_live_run(&mut album, &reports);
-        let kept = files(&kept(), "png");
-        let taken: BTreeSet<&str> = album.taken.iter().map(String::as_str).collect();
-        assert_eq!(taken, names(&kept), "screenshots taken and screenshots stored");
-    });
 }
 
 /// Takes screenshots, and stores them in the documentation if `UPDATE_EXPECT` is set.
@@ -229,4 +194,43 @@ fn of_live_run(album: &mut Album<'_>, reports: &Reports) {
     album.take("live-page", "#live");
     // Stops the page from polling the site after its shutdown.
     browser.visit("about:blank");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn svg_images_match_the_output_of_their_commands() {
+        let reports = Reports::new();
+        perform(&reports, 0);
+        let made = files(&reports.path(""), "svg");
+        for path in &made {
+            let name = path.file_name().expect("it has a name");
+            let picture = fs::read_to_string(path).expect("it is readable");
+            let kept = kept().join(name);
+            if env::var_os("UPDATE_EXPECT").is_some() {
+                fs::write(&kept, &picture).expect("it is writable");
+            }
+            let kept = fs::read_to_string(kept).unwrap_or_default();
+            assert!(kept == picture, "{} differs from the output of its command", name.display());
+        }
+        assert_eq!(names(&made), names(&files(&kept(), "svg")), "the commands produce every image");
+    }
+
+    #[test]
+    fn screenshots_can_be_regenerated() {
+        in_browser(|browser| {
+            let reports = Reports::new();
+            perform(&reports, 1);
+            browser.look(LOOKS[0].of_width(WIDTH));
+            let mut album = Album { browser, taken: BTreeSet::new() };
+            of_violation(&mut album, &report(&reports, "stale"));
+            of_whole_run(&mut album, &report(&reports, "kept"));
+            of_two_runs(&mut album, &reports);
+            of_live_run(&mut album, &reports);
+            let kept = files(&kept(), "png");
+            let taken: BTreeSet<&str> = album.taken.iter().map(String::as_str).collect();
+            assert_eq!(taken, names(&kept), "screenshots taken and screenshots stored");
+        });
+    }
 }

@@ -93,61 +93,6 @@ fn the_recipe_for_compose_files_finds_stale_reads() {
     }
 }
 
-/// Chaos Mesh cannot run here. Instead of `kubectl`, a program keeps what is applied, and removes what is deleted.
-#[test]
-fn kubectl_gets_complete_documents_and_deletes_them_again() {
-    const KUBECTL: &str = r#"#!/bin/sh
-[ "$1 $2" = "--namespace test" ] || exit 1
-case "$3" in
-    get) echo server sidecar ;;
-    apply) [ "$4 $5" = "-f -" ] && cat > new && mv new "$(grep -o 'quorate-[a-z0-9-]*' new).json" ;;
-    wait) [ "$6" = --for=condition=AllInjected ] && grep -q "\"$4\"" "$5.json" && echo "$5" >> injected ;;
-    delete)
-        kind=$4; shift 4
-        while [ "$1" != --ignore-not-found ]; do grep -qi "\"$kind\"" "$1.json" && rm "$1.json" || exit; shift; done ;;
-    *) exit 1 ;;
-esac
-"#;
-    let shell = Shell::new();
-    shell.write("kubectl", KUBECTL);
-    let set = COMMAND_SETS.iter().find(|set| set.name == "chaos-mesh").expect("it exists");
-    let commands = set.commands();
-    let run = |command: &str| {
-        let path =
-            format!("{}:{}", shell.path("").display(), std::env::var("PATH").unwrap_or_default());
-        let mut sh = Command::new("sh");
-        sh.args(["-c", &format!("chmod +x kubectl; {}", commands[command])]);
-        sh.current_dir(shell.path("")).env("PATH", path).env("NAMESPACE", "test");
-        let variables =
-            [("NODE", "db-1"), ("NODE_IP", "10.0.0.1"), ("PEER", "db-2"), ("PEER_IP", "10.0.0.2")];
-        let output = sh.envs(variables).output().expect("there is a shell");
-        assert!(output.status.success(), "{command}: {output:?}");
-    };
-    run("kill");
-    let crash = &shell.json("quorate-crash-db-1.json")["spec"];
-    assert_eq!(crash["action"], "container-kill");
-    assert_eq!(crash["containerNames"], serde_json::json!(["server", "sidecar"]));
-    let pod = shell.json("quorate-kill-db-1.json");
-    assert_eq!((&pod["kind"], &pod["spec"]["action"]), (&"PodChaos".into(), &"pod-failure".into()));
-    assert_eq!(pod["spec"]["selector"]["pods"]["test"][0], "db-1");
-    run("start");
-    assert!(!shell.path("quorate-kill-db-1.json").exists());
-    run("cut");
-    let link = shell.json("quorate-cut-db-2-db-1.json");
-    assert_eq!(
-        (&link["kind"], &link["spec"]["action"]),
-        (&"NetworkChaos".into(), &"partition".into())
-    );
-    // From the peer to the node.
-    assert_eq!(link["spec"]["direction"], "to");
-    assert_eq!(link["spec"]["selector"]["pods"]["test"][0], "db-2");
-    assert_eq!(link["spec"]["target"]["selector"]["pods"]["test"][0], "db-1");
-    run("heal");
-    assert!(!shell.path("quorate-cut-db-2-db-1.json").exists());
-    let injected = fs::read_to_string(shell.path("injected")).expect("it has waited");
-    assert_eq!(injected, "quorate-crash-db-1\nquorate-kill-db-1\nquorate-cut-db-2-db-1\n");
-}
-
 /// The commands for hosts work in a shell, here of this machine.
 #[test]
 fn services_are_killed_and_partitioned_over_ssh() {
@@ -295,59 +240,6 @@ impl Drop for Killed {
     }
 }
 
-/// Measures a cluster with a distant node, and compares what is recommended with the latencies of all other levels at which
-/// no read is stale.
-#[test]
-fn what_is_recommended_after_a_measurement_is_the_fastest_in_a_sweep() {
-    if std::env::var_os("QUORATE_RUNS").is_none() {
-        return skip("QUORATE_RUNS, since it takes five minutes");
-    }
-    if !is_there("cassandra") {
-        return;
-    }
-    let Some(docker) = Docker::new() else { return };
-    let modes = Modes { read: "QUORUM", write: "QUORUM", isolation: None };
-    let (_, url) = start_cluster(&docker, "cassandra", 82, modes);
-    docker.0.write("delay.py", include_str!("delay.py"));
-    let pid = docker.run("docker inspect -f '{{.State.Pid}}' cassandra3");
-    let mut delay = Command::new("python3");
-    delay.args(["delay.py", pid.trim(), "10.89.82.13", "10.89.82.0/24", "20"]);
-    let delay = delay.current_dir(docker.0.path("")).stdout(Stdio::piped());
-    let mut delay = Killed(delay.spawn().expect("there is a python3"));
-    let mut ready = String::new();
-    let said = BufReader::new(delay.0.stdout.take().expect("it is piped")).read_line(&mut ready);
-    assert!(said.is_ok() && ready == "ready\n", "{said:?}");
-    let json = |arguments: &str| -> serde_json::Value {
-        let output = docker.quorate(&format!("{arguments} --json"));
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
-    };
-    let zones = "--zone near=cassandra1,cassandra2 --zone far=cassandra3 --from near";
-    for repetition in 1..=2 {
-        let file = format!("network{repetition}.csv");
-        let measured = json(&format!("measure --connect {url} {zones} --save {file}"));
-        println!("{measured:#}");
-        assert!(measured["nodes"][2]["connect_ns"]["p50"].as_u64() > Some(20_000_000));
-        let recommended = json(&format!(
-            "recommend cassandra --rf near=2,far=1 --clients-in near --consistency weakly-regular \
-             --latencies {file}"
-        ));
-        let best = &recommended["settings"][0]["settings"];
-        assert!(best.as_str().is_some_and(|best| best.starts_with("QUORUM/QUORUM")), "{best}");
-    }
-    let mean = |(read, write): (&str, &str)| {
-        // The keyspace needs all nodes, but clients are at the near ones.
-        let nodes = json(&format!("measure --connect {url} --read {read} --write {write}"));
-        let median = |node: usize, what: &str| nodes["nodes"][node][what]["p50"].as_u64();
-        let times = [0, 1].map(|node| [median(node, "read_ns"), median(node, "write_ns")]);
-        let sum: u64 = times.iter().flatten().map(|time| time.expect("it succeeds")).sum();
-        println!("{read}/{write}: {} us", sum / 4000);
-        sum
-    };
-    let sweep =
-        [("QUORUM", "QUORUM"), ("ONE", "ALL"), ("ALL", "ONE"), ("SERIAL", "SERIAL")].map(mean);
-    assert_eq!(sweep.iter().min(), Some(&sweep[0]), "{sweep:?}");
-}
-
 #[test]
 fn etcd_in_containers_is_linearizable() {
     is_kept_in_containers("etcd", 78, "linearizable", "put");
@@ -368,55 +260,185 @@ fn postgresql_in_containers_is_linearizable() {
     is_kept_in_containers("postgresql", 81, "primary", "on");
 }
 
-/// The password is in the URL, in which no other file than its own may have it.
-#[test]
-fn a_password_is_in_no_file_of_a_run() {
-    const PASSWORD: &str = "correct-horse";
-    if !is_there("redis") {
-        return;
+mod sample {
+    use super::*;
+
+    /// Chaos Mesh cannot run here. Instead of `kubectl`, a program keeps what is applied, and removes what is deleted.
+    #[test]
+    fn kubectl_gets_complete_documents_and_deletes_them_again() {
+        const KUBECTL: &str = r#"#!/bin/sh
+[ "$1 $2" = "--namespace test" ] || exit 1
+case "$3" in
+    get) echo server sidecar ;;
+    apply) [ "$4 $5" = "-f -" ] && cat > new && mv new "$(grep -o 'quorate-[a-z0-9-]*' new).json" ;;
+    wait) [ "$6" = --for=condition=AllInjected ] && grep -q "\"$4\"" "$5.json" && echo "$5" >> injected ;;
+    delete)
+        kind=$4; shift 4
+        while [ "$1" != --ignore-not-found ]; do grep -qi "\"$kind\"" "$1.json" && rm "$1.json" || exit; shift; done ;;
+    *) exit 1 ;;
+esac
+"#;
+        let shell = Shell::new();
+        shell.write("kubectl", KUBECTL);
+        let set = COMMAND_SETS.iter().find(|set| set.name == "chaos-mesh").expect("it exists");
+        let commands = set.commands();
+        let run = |command: &str| {
+            let path = format!(
+                "{}:{}",
+                shell.path("").display(),
+                std::env::var("PATH").unwrap_or_default()
+            );
+            let mut sh = Command::new("sh");
+            sh.args(["-c", &format!("chmod +x kubectl; {}", commands[command])]);
+            sh.current_dir(shell.path("")).env("PATH", path).env("NAMESPACE", "test");
+            let variables = [
+                ("NODE", "db-1"),
+                ("NODE_IP", "10.0.0.1"),
+                ("PEER", "db-2"),
+                ("PEER_IP", "10.0.0.2"),
+            ];
+            let output = sh.envs(variables).output().expect("there is a shell");
+            assert!(output.status.success(), "{command}: {output:?}");
+        };
+        run("kill");
+        let crash = &shell.json("quorate-crash-db-1.json")["spec"];
+        assert_eq!(crash["action"], "container-kill");
+        assert_eq!(crash["containerNames"], serde_json::json!(["server", "sidecar"]));
+        let pod = shell.json("quorate-kill-db-1.json");
+        assert_eq!(
+            (&pod["kind"], &pod["spec"]["action"]),
+            (&"PodChaos".into(), &"pod-failure".into())
+        );
+        assert_eq!(pod["spec"]["selector"]["pods"]["test"][0], "db-1");
+        run("start");
+        assert!(!shell.path("quorate-kill-db-1.json").exists());
+        run("cut");
+        let link = shell.json("quorate-cut-db-2-db-1.json");
+        assert_eq!(
+            (&link["kind"], &link["spec"]["action"]),
+            (&"NetworkChaos".into(), &"partition".into())
+        );
+        // From the peer to the node.
+        assert_eq!(link["spec"]["direction"], "to");
+        assert_eq!(link["spec"]["selector"]["pods"]["test"][0], "db-2");
+        assert_eq!(link["spec"]["target"]["selector"]["pods"]["test"][0], "db-1");
+        run("heal");
+        assert!(!shell.path("quorate-cut-db-2-db-1.json").exists());
+        let injected = fs::read_to_string(shell.path("injected")).expect("it has waited");
+        assert_eq!(injected, "quorate-crash-db-1\nquorate-kill-db-1\nquorate-cut-db-2-db-1\n");
     }
-    let shell = Shell::new();
-    let port = std::net::TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr());
-    let port = port.expect("there is a free port").port().to_string();
-    let mut server = Command::new("redis-server");
-    server.args(["--bind", "127.0.0.1", "--port", &port, "--requirepass", PASSWORD]);
-    server.args(["--save", ""]).current_dir(shell.path("")).stdout(Stdio::null());
-    let server = Killed(server.spawn().expect("it starts"));
-    let connect = |login: &str| {
-        let url = format!("redis://{login}127.0.0.1:{port}");
-        let deadline = Instant::now() + Duration::from_secs(20);
-        loop {
-            let mut run = shell.command(&format!("run --connect {url} --time-limit 2s -vv"));
-            let output = run.output().expect("it starts");
-            let is_up = !String::from_utf8_lossy(&output.stderr).contains("cannot be reached");
-            if is_up || Instant::now() > deadline {
-                return output;
+
+    /// The password is in the URL, in which no other file than its own may have it.
+    #[test]
+    fn a_password_is_in_no_file_of_a_run() {
+        const PASSWORD: &str = "correct-horse";
+        if !is_there("redis") {
+            return;
+        }
+        let shell = Shell::new();
+        let port =
+            std::net::TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr());
+        let port = port.expect("there is a free port").port().to_string();
+        let mut server = Command::new("redis-server");
+        server.args(["--bind", "127.0.0.1", "--port", &port, "--requirepass", PASSWORD]);
+        server.args(["--save", ""]).current_dir(shell.path("")).stdout(Stdio::null());
+        let server = Killed(server.spawn().expect("it starts"));
+        let connect = |login: &str| {
+            let url = format!("redis://{login}127.0.0.1:{port}");
+            let deadline = Instant::now() + Duration::from_secs(20);
+            loop {
+                let mut run = shell.command(&format!("run --connect {url} --time-limit 2s -vv"));
+                let output = run.output().expect("it starts");
+                let is_up = !String::from_utf8_lossy(&output.stderr).contains("cannot be reached");
+                if is_up || Instant::now() > deadline {
+                    return output;
+                }
+            }
+        };
+        let output = connect(&format!(":{PASSWORD}@"));
+        assert_eq!(output.status.code(), Some(2), "nothing is guaranteed: {output:?}");
+        let refused = connect(":wrong-password@");
+        drop(server);
+        assert_eq!(refused.status.code(), Some(254), "{refused:?}");
+        let said = String::from_utf8_lossy(&refused.stderr).into_owned();
+        assert!(said.contains("WRONGPASS"), "{said}");
+        let said = [output.stdout, output.stderr, refused.stderr].concat();
+        assert!(!String::from_utf8_lossy(&said).contains(PASSWORD));
+        let mut dirs = vec![shell.path("")];
+        let mut files = 0;
+        while let Some(dir) = dirs.pop() {
+            for entry in fs::read_dir(dir).expect("it is readable").flatten() {
+                let path = entry.path();
+                if path.is_dir() {
+                    dirs.push(path);
+                } else {
+                    files += 1;
+                    let bytes = fs::read(&path).expect("it is readable");
+                    let has_it =
+                        bytes.windows(PASSWORD.len()).any(|part| part == PASSWORD.as_bytes());
+                    assert!(!has_it, "{} has the password", path.display());
+                }
             }
         }
-    };
-    let output = connect(&format!(":{PASSWORD}@"));
-    assert_eq!(output.status.code(), Some(2), "nothing is guaranteed: {output:?}");
-    let refused = connect(":wrong-password@");
-    drop(server);
-    assert_eq!(refused.status.code(), Some(254), "{refused:?}");
-    let said = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(said.contains("WRONGPASS"), "{said}");
-    let said = [output.stdout, output.stderr, refused.stderr].concat();
-    assert!(!String::from_utf8_lossy(&said).contains(PASSWORD));
-    let mut dirs = vec![shell.path("")];
-    let mut files = 0;
-    while let Some(dir) = dirs.pop() {
-        for entry in fs::read_dir(dir).expect("it is readable").flatten() {
-            let path = entry.path();
-            if path.is_dir() {
-                dirs.push(path);
-            } else {
-                files += 1;
-                let bytes = fs::read(&path).expect("it is readable");
-                let has_it = bytes.windows(PASSWORD.len()).any(|part| part == PASSWORD.as_bytes());
-                assert!(!has_it, "{} has the password", path.display());
-            }
-        }
+        assert!(files > 5, "there is no run");
     }
-    assert!(files > 5, "there is no run");
+}
+
+mod timed {
+    use super::*;
+
+    /// Measures a cluster with a distant node, and compares what is recommended with the latencies of all other levels at which
+    /// no read is stale.
+    #[test]
+    fn what_is_recommended_after_a_measurement_is_the_fastest_in_a_sweep() {
+        if std::env::var_os("QUORATE_RUNS").is_none() {
+            return skip("QUORATE_RUNS, since it takes five minutes");
+        }
+        if !is_there("cassandra") {
+            return;
+        }
+        let Some(docker) = Docker::new() else { return };
+        let modes = Modes { read: "QUORUM", write: "QUORUM", isolation: None };
+        let (_, url) = start_cluster(&docker, "cassandra", 82, modes);
+        docker.0.write("delay.py", include_str!("delay.py"));
+        let pid = docker.run("docker inspect -f '{{.State.Pid}}' cassandra3");
+        let mut delay = Command::new("python3");
+        delay.args(["delay.py", pid.trim(), "10.89.82.13", "10.89.82.0/24", "20"]);
+        let delay = delay.current_dir(docker.0.path("")).stdout(Stdio::piped());
+        let mut delay = Killed(delay.spawn().expect("there is a python3"));
+        let mut ready = String::new();
+        let said =
+            BufReader::new(delay.0.stdout.take().expect("it is piped")).read_line(&mut ready);
+        assert!(said.is_ok() && ready == "ready\n", "{said:?}");
+        let json = |arguments: &str| -> serde_json::Value {
+            let output = docker.quorate(&format!("{arguments} --json"));
+            serde_json::from_slice(&output.stdout)
+                .unwrap_or_else(|error| panic!("{error}: {output:?}"))
+        };
+        let zones = "--zone near=cassandra1,cassandra2 --zone far=cassandra3 --from near";
+        for repetition in 1..=2 {
+            let file = format!("network{repetition}.csv");
+            let measured = json(&format!("measure --connect {url} {zones} --save {file}"));
+            println!("{measured:#}");
+            assert!(measured["nodes"][2]["connect_ns"]["p50"].as_u64() > Some(20_000_000));
+            let recommended = json(&format!(
+                "recommend cassandra --rf near=2,far=1 --clients-in near --consistency weakly-regular \
+                 --latencies {file}"
+            ));
+            let best = &recommended["settings"][0]["settings"];
+            assert!(best.as_str().is_some_and(|best| best.starts_with("QUORUM/QUORUM")), "{best}");
+        }
+        let mean = |(read, write): (&str, &str)| {
+            // The keyspace needs all nodes, but clients are at the near ones.
+            let nodes = json(&format!("measure --connect {url} --read {read} --write {write}"));
+            let median = |node: usize, what: &str| nodes["nodes"][node][what]["p50"].as_u64();
+            let times = [0, 1].map(|node| [median(node, "read_ns"), median(node, "write_ns")]);
+            let sum: u64 = times.iter().flatten().map(|time| time.expect("it succeeds")).sum();
+            println!("{read}/{write}: {} us", sum / 4000);
+            sum
+        };
+        let sweep =
+            [("QUORUM", "QUORUM"), ("ONE", "ALL"), ("ALL", "ONE"), ("SERIAL", "SERIAL")].map(mean);
+        assert_eq!(sweep.iter().min(), Some(&sweep[0]), "{sweep:?}");
+    }
 }

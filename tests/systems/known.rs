@@ -165,34 +165,9 @@ fn linearizable_reads_of_mongodb_are_linearizable() {
 }
 
 #[test]
-fn etcd_is_linearizable_under_partitions_and_crashes() {
-    holds("etcd", "etcd-linearizable", "kept");
-}
-
-#[test]
-fn serializable_reads_of_etcd_are_stale_in_a_partition() {
-    let Some(Run { shell, dir, .. }) = is_weaker("etcd", "etcd-serializable") else { return };
-    let model = shell.quorate(&format!("shrink {dir} --save model.toml --json")).ends(0).json();
-    assert_eq!(model["anomaly"], "stale-read");
-    shell.quorate("run model.toml --store model").ends(0);
-}
-
-#[test]
 fn etcd_loses_nothing_in_power_failures() {
     if has(POWER_FAILURES) {
         holds("etcd", "etcd-power", "kept");
-    }
-}
-
-#[test]
-fn nats_loses_acknowledged_writes_in_power_failures() {
-    if has(POWER_FAILURES) && is_there("nats") {
-        until_shown(|| {
-            let (run, called) = Run::of("nats", "nats-power", "--until-violation");
-            // Servers that all lose unsynced data may not serve the stream again, and then no read can show the loss.
-            or_miss(!called.out.starts_with("✗ Did not recover"), &called.out)?;
-            run.shows_anomaly(called)
-        });
     }
 }
 
@@ -380,11 +355,6 @@ fn redis_cluster_loses_writes_of_a_partitioned_primary() {
 }
 
 #[test]
-fn plain_reads_of_zookeeper_are_stale() {
-    is_weaker("zookeeper", "zookeeper-plain");
-}
-
-#[test]
 fn reads_of_zookeeper_after_a_sync_are_not_stale() {
     holds("zookeeper", "zookeeper-sync", "not shown");
 }
@@ -441,5 +411,39 @@ fn cassandra_is_not_accused_of_replicas_that_wait_for_a_repair() {
         let called = Shell::new().quorate("run --system cassandra --read ONE --write ONE --seed 2");
         // Linearizability is expected, but not guaranteed: 1 if the timing shows an anomaly, and 2 if it does not.
         assert!(matches!(called.code, Some(1 | 2)) && !called.out.contains("BUG"), "{called:#?}");
+    }
+}
+
+mod sample {
+    use super::*;
+
+    #[test]
+    fn etcd_is_linearizable_under_partitions_and_crashes() {
+        holds("etcd", "etcd-linearizable", "kept");
+    }
+
+    #[test]
+    fn serializable_reads_of_etcd_are_stale_in_a_partition() {
+        let Some(Run { shell, dir, .. }) = is_weaker("etcd", "etcd-serializable") else { return };
+        let model = shell.quorate(&format!("shrink {dir} --save model.toml --json")).ends(0).json();
+        assert_eq!(model["anomaly"], "stale-read");
+        shell.quorate("run model.toml --store model").ends(0);
+    }
+
+    #[test]
+    fn nats_loses_acknowledged_writes_in_power_failures() {
+        if has(POWER_FAILURES) && is_there("nats") {
+            until_shown(|| {
+                let (run, called) = Run::of("nats", "nats-power", "--until-violation");
+                // Servers that all lose unsynced data may not serve the stream again, and then no read can show the loss.
+                or_miss(!called.out.starts_with("✗ Did not recover"), &called.out)?;
+                run.shows_anomaly(called)
+            });
+        }
+    }
+
+    #[test]
+    fn plain_reads_of_zookeeper_are_stale() {
+        is_weaker("zookeeper", "zookeeper-plain");
     }
 }

@@ -150,10 +150,15 @@ macro_rules! deletes_of {
     ($($system:ident),*) => {
         mod deletes {
             $(#[test] fn $system() { super::deletes(stringify!($system)); })*
+
+            mod sample {
+                #[test]
+                fn etcd() {
+                    super::super::deletes("etcd");
+                }
+            }
         }
     };
 }
 
-deletes_of!(
-    ceph, consul, etcd, galera, hbase, hdfs, mongodb, nats, ovsdb, postgresql, redis, zookeeper
-);
+deletes_of!(ceph, consul, galera, hbase, hdfs, mongodb, nats, ovsdb, postgresql, redis, zookeeper);

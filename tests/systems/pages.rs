@@ -34,42 +34,47 @@ fn names(dir: &Path, extension: &str) -> BTreeSet<String> {
     of.filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned())).collect()
 }
 
-#[test]
-fn each_system_has_a_section_with_its_workloads_and_a_picture() {
-    let (mut listed, mut shown) = (BTreeSet::new(), BTreeSet::new());
-    let read = |page: &str| fs::read_to_string(docs().join(page)).expect("it is there");
-    let (guide, reference) = (read("README.md"), read("../reference/databases.md"));
-    for facts in SYSTEMS.iter().map(|system| system.facts()) {
-        let name = facts.name;
-        let findings = section(&guide, name).unwrap_or_else(|| panic!("{name}: no findings"));
-        let entry = section(&reference, name).unwrap_or_else(|| panic!("{name}: no reference"));
-        for package in facts.packages {
-            assert!(entry.contains(package), "{name}: how is {package} installed?");
+mod sample {
+    use super::*;
+
+    #[test]
+    fn each_system_has_a_section_with_its_workloads_and_a_picture() {
+        let (mut listed, mut shown) = (BTreeSet::new(), BTreeSet::new());
+        let read = |page: &str| fs::read_to_string(docs().join(page)).expect("it is there");
+        let (guide, reference) = (read("README.md"), read("../reference/databases.md"));
+        for facts in SYSTEMS.iter().map(|system| system.facts()) {
+            let name = facts.name;
+            let findings = section(&guide, name).unwrap_or_else(|| panic!("{name}: no findings"));
+            let entry = section(&reference, name).unwrap_or_else(|| panic!("{name}: no reference"));
+            for package in facts.packages {
+                assert!(entry.contains(package), "{name}: how is {package} installed?");
+            }
+            let choices = [facts.reads, facts.writes].into_iter().filter(|modes| modes.len() > 1);
+            for mode in choices.flatten().map(|mode| mode.name) {
+                assert!(entry.contains(&format!("`{mode}`")), "{name}: what is {mode}?");
+            }
+            let workloads = workloads_in(entry);
+            assert!(!workloads.is_empty(), "{name}: no workload");
+            for workload in workloads {
+                let path = format!("workloads/systems/{workload}.toml");
+                let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
+                let text =
+                    fs::read_to_string(&path).unwrap_or_else(|_| panic!("{name}: {workload}"));
+                File::parse(&path, &text).unwrap_or_else(|error| panic!("{error}"));
+                assert!(
+                    ['"', '@'].iter().any(|end| text.contains(&format!("name = \"{name}{end}"))),
+                    "{workload} is for another system"
+                );
+                listed.insert(workload.to_owned());
+            }
+            let pictures = between(findings, "](", ')');
+            let pictures = pictures.iter().filter_map(|link| link.strip_suffix(".svg"));
+            let before = shown.len();
+            shown.extend(pictures.map(str::to_owned));
+            assert!(shown.len() > before, "{name}: no picture");
         }
-        let choices = [facts.reads, facts.writes].into_iter().filter(|modes| modes.len() > 1);
-        for mode in choices.flatten().map(|mode| mode.name) {
-            assert!(entry.contains(&format!("`{mode}`")), "{name}: what is {mode}?");
-        }
-        let workloads = workloads_in(entry);
-        assert!(!workloads.is_empty(), "{name}: no workload");
-        for workload in workloads {
-            let path = format!("workloads/systems/{workload}.toml");
-            let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
-            let text = fs::read_to_string(&path).unwrap_or_else(|_| panic!("{name}: {workload}"));
-            File::parse(&path, &text).unwrap_or_else(|error| panic!("{error}"));
-            assert!(
-                ['"', '@'].iter().any(|end| text.contains(&format!("name = \"{name}{end}"))),
-                "{workload} is for another system"
-            );
-            listed.insert(workload.to_owned());
-        }
-        let pictures = between(findings, "](", ')');
-        let pictures = pictures.iter().filter_map(|link| link.strip_suffix(".svg"));
-        let before = shown.len();
-        shown.extend(pictures.map(str::to_owned));
-        assert!(shown.len() > before, "{name}: no picture");
+        let workloads = Path::new(env!("CARGO_MANIFEST_DIR")).join("workloads/systems");
+        assert_eq!(listed, names(&workloads, "toml"), "files on the pages and files on disk");
+        assert_eq!(shown, names(&docs(), "svg"), "files on the pages and files on disk");
     }
-    let workloads = Path::new(env!("CARGO_MANIFEST_DIR")).join("workloads/systems");
-    assert_eq!(listed, names(&workloads, "toml"), "files on the pages and files on disk");
-    assert_eq!(shown, names(&docs(), "svg"), "files on the pages and files on disk");
 }

@@ -201,30 +201,34 @@ fn a_frequent_fault_does_not_keep_a_rare_one_waiting() {
 }
 
 #[test]
-fn a_campaign_says_what_it_has_tested() {
-    if !is_there("etcd") {
-        return;
-    }
-    let called = Shell::new().quorate(
-        "torture --system etcd --runs 1 --run-time 4s --read linearizable --expect linearizable --nemesis pause \
-         --set server.max-txn-ops=200",
-    );
-    let out = called.ends(0).out.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in [
-        "system etcd 3.",
-        "warning The guarantee does not consider server.max-txn-ops",
-        "checked linearizability in 1 run",
-        "faults pause in 1 run",
-    ] {
-        assert!(out.contains(part), "{part} is not in {out}");
-    }
-}
-
-#[test]
 fn a_server_that_rejects_a_setting_is_quoted() {
     if is_there("etcd") {
         install("etcd@3.6");
         let called = Shell::new().quorate("run --system etcd@3.6 --set snapshot-count=many");
         assert!(called.err.contains("invalid value \"many\""), "{}{}", called.out, called.err);
+    }
+}
+
+mod sample {
+    use super::*;
+
+    #[test]
+    fn a_campaign_says_what_it_has_tested() {
+        if !is_there("etcd") {
+            return;
+        }
+        let called = Shell::new().quorate(
+            "torture --system etcd --runs 1 --run-time 4s --read linearizable --expect linearizable --nemesis pause \
+             --set server.max-txn-ops=200",
+        );
+        let out = called.ends(0).out.split_whitespace().collect::<Vec<_>>().join(" ");
+        for part in [
+            "system etcd 3.",
+            "warning The guarantee does not consider server.max-txn-ops",
+            "checked linearizability in 1 run",
+            "faults pause in 1 run",
+        ] {
+            assert!(out.contains(part), "{part} is not in {out}");
+        }
     }
 }

@@ -67,30 +67,37 @@ fn a_killed_harness_leaves_no_system_running() {
 const ABORT: &str = "for process in $(ip netns pids $(ip netns identify)); do \
                      [ $process = $$ ] || kill -ABRT $process; done";
 
-#[test]
-fn a_node_that_exits_unexpectedly_stops_the_run_and_shows_its_log() {
-    if !is_there("etcd") {
-        return;
+mod sample {
+    use super::*;
+
+    #[test]
+    fn a_node_that_exits_unexpectedly_stops_the_run_and_shows_its_log() {
+        if !is_there("etcd") {
+            return;
+        }
+        let shell = Shell::new();
+        let mut child = start(&shell, "etcd");
+        let run = recorded(&shell, &mut child);
+        let namespaces = namespaces_of(child.id());
+        let namespace =
+            namespaces.iter().find(|name| name.ends_with("-n2")).expect("there is an n2");
+        let mut abort = Command::new("ip");
+        abort.args(["netns", "exec", namespace, "sh", "-c", ABORT]);
+        // Ignores the exit code, since the list includes helpers of the shell that have exited.
+        abort.status().expect("there is an ip");
+        let output = child.wait_with_output().expect("it ends");
+        let err = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(254), "{err}");
+        assert!(err.contains("node n2 exited unexpectedly") && err.contains("n2.log:\n"), "{err}");
+        assert_nothing_runs_in(&shell.path(""));
+        assert!(!shell.path(&format!("{run}/disks")).exists(), "disks are left");
+        let checked = shell.quorate(&format!("check {run}/history.jsonl --json")).ends(2).json();
+        assert_eq!(checked[0]["verdict"], "unknown");
+        assert_eq!(
+            shell::read_json(
+                &fs::read(shell.path(&format!("{run}/run.json"))).expect("it is there")
+            )["status"],
+            "interrupted"
+        );
     }
-    let shell = Shell::new();
-    let mut child = start(&shell, "etcd");
-    let run = recorded(&shell, &mut child);
-    let namespaces = namespaces_of(child.id());
-    let namespace = namespaces.iter().find(|name| name.ends_with("-n2")).expect("there is an n2");
-    let mut abort = Command::new("ip");
-    abort.args(["netns", "exec", namespace, "sh", "-c", ABORT]);
-    // Ignores the exit code, since the list includes helpers of the shell that have exited.
-    abort.status().expect("there is an ip");
-    let output = child.wait_with_output().expect("it ends");
-    let err = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(254), "{err}");
-    assert!(err.contains("node n2 exited unexpectedly") && err.contains("n2.log:\n"), "{err}");
-    assert_nothing_runs_in(&shell.path(""));
-    assert!(!shell.path(&format!("{run}/disks")).exists(), "disks are left");
-    let checked = shell.quorate(&format!("check {run}/history.jsonl --json")).ends(2).json();
-    assert_eq!(checked[0]["verdict"], "unknown");
-    assert_eq!(
-        shell::read_json(&fs::read(shell.path(&format!("{run}/run.json"))).expect("it is there"))["status"],
-        "interrupted"
-    );
 }

@@ -113,16 +113,6 @@ fn counters_agree_with_the_oracle() {
     compare(Counter::default, objects::COUNTER, objects::COUNTER);
 }
 
-#[test]
-fn queues_agree_with_the_oracle() {
-    compare(Queue::default, objects::QUEUE, objects::QUEUE);
-}
-
-#[test]
-fn unordered_queues_agree_with_the_oracle() {
-    compare(UnorderedQueue::default, objects::UNORDERED_QUEUE, objects::UNORDERED_QUEUE);
-}
-
 /// Renames values so that each is enqueued once, and dequeues return any of those that replace the former value.
 fn with_distinct_values(seed: u64, mut events: Vec<Event>) -> Vec<Event> {
     const APART: i64 = 10;
@@ -154,37 +144,9 @@ fn with_distinct_values(seed: u64, mut events: Vec<Event>) -> Vec<Event> {
 }
 
 #[test]
-fn queues_of_distinct_values_agree_with_the_oracle() {
-    let made = |seed| with_distinct_values(seed, history(seed, objects::QUEUE));
-    compare_all(Queue::default, objects::QUEUE, made);
-}
-
-#[test]
 fn unordered_queues_of_distinct_values_agree_with_the_oracle() {
     let made = |seed| with_distinct_values(seed, history(seed, objects::UNORDERED_QUEUE));
     compare_all(UnorderedQueue::default, objects::UNORDERED_QUEUE, made);
-}
-
-#[test]
-fn stacks_agree_with_the_oracle() {
-    compare(Stack::default, objects::STACK, objects::STACK);
-}
-
-#[test]
-fn stacks_of_distinct_values_agree_with_the_oracle() {
-    let made = |seed| with_distinct_values(seed, history(seed, objects::STACK));
-    compare_all(Stack::default, objects::STACK, made);
-}
-
-#[test]
-fn priority_queues_agree_with_the_oracle() {
-    compare(PriorityQueue::default, objects::PRIORITY_QUEUE, objects::PRIORITY_QUEUE);
-}
-
-#[test]
-fn priority_queues_of_distinct_values_agree_with_the_oracle() {
-    let made = |seed| with_distinct_values(seed, history(seed, objects::PRIORITY_QUEUE));
-    compare_all(PriorityQueue::default, objects::PRIORITY_QUEUE, made);
 }
 
 /// Histories of distinct values that are too large to try every order: decisions without a search against the search.
@@ -233,21 +195,6 @@ fn exchange_results(seed: u64, events: &mut [Event]) {
         let values = [end, other].map(|i| events[i].value.clone());
         [events[other].value, events[end].value] = values;
     }
-}
-
-#[test]
-fn queues_of_distinct_values_agree_with_the_search() {
-    compare_with_search(Queue::default, quorate_checker::Object::Queue);
-}
-
-#[test]
-fn stacks_of_distinct_values_agree_with_the_search() {
-    compare_with_search(Stack::default, quorate_checker::Object::Stack);
-}
-
-#[test]
-fn priority_queues_of_distinct_values_agree_with_the_search() {
-    compare_with_search(PriorityQueue::default, quorate_checker::Object::PriorityQueue);
 }
 
 fn check_large<M: Model>(model: &M, object: quorate_checker::Object) {
@@ -323,17 +270,79 @@ fn revisioned_registers_agree_with_the_oracle() {
     compare_versions(false, objects::REVISIONED, objects::REVISIONED_BY_ANY);
 }
 
-/// Here, hundreds of values must have been popped, by one pop of unknown outcome too few. No search can confirm that.
-#[test]
-fn a_settled_verdict_does_not_wait_for_the_budget() {
-    static QUESTIONS: AtomicU64 = AtomicU64::new(2_000_000);
-    let object = quorate_checker::Object::Stack;
-    let shape =
-        Queues { object, op_count: 100_000, is_damaged: true, info_per_mille: 10, ..Queues::PLAIN };
-    let (model, events) = (Stack::default(), queues::history(3, shape));
-    let cancel = quorate_checker::Cancel::after(&QUESTIONS);
-    let budget = Budget { cancel, ..Budget::GENEROUS };
-    let report = check_calls(&model, &recorded(&model, &events), [0], budget).next();
-    assert_eq!(report.map(|report| report.verdict()), Some(Verdict::Invalid));
-    assert!(!cancel.is_requested());
+mod slow {
+    use super::*;
+
+    #[test]
+    fn queues_agree_with_the_oracle() {
+        compare(Queue::default, objects::QUEUE, objects::QUEUE);
+    }
+
+    #[test]
+    fn unordered_queues_agree_with_the_oracle() {
+        compare(UnorderedQueue::default, objects::UNORDERED_QUEUE, objects::UNORDERED_QUEUE);
+    }
+
+    #[test]
+    fn queues_of_distinct_values_agree_with_the_oracle() {
+        let made = |seed| with_distinct_values(seed, history(seed, objects::QUEUE));
+        compare_all(Queue::default, objects::QUEUE, made);
+    }
+
+    #[test]
+    fn stacks_agree_with_the_oracle() {
+        compare(Stack::default, objects::STACK, objects::STACK);
+    }
+
+    #[test]
+    fn stacks_of_distinct_values_agree_with_the_oracle() {
+        let made = |seed| with_distinct_values(seed, history(seed, objects::STACK));
+        compare_all(Stack::default, objects::STACK, made);
+    }
+
+    #[test]
+    fn priority_queues_agree_with_the_oracle() {
+        compare(PriorityQueue::default, objects::PRIORITY_QUEUE, objects::PRIORITY_QUEUE);
+    }
+
+    #[test]
+    fn priority_queues_of_distinct_values_agree_with_the_oracle() {
+        let made = |seed| with_distinct_values(seed, history(seed, objects::PRIORITY_QUEUE));
+        compare_all(PriorityQueue::default, objects::PRIORITY_QUEUE, made);
+    }
+
+    #[test]
+    fn queues_of_distinct_values_agree_with_the_search() {
+        compare_with_search(Queue::default, quorate_checker::Object::Queue);
+    }
+
+    #[test]
+    fn stacks_of_distinct_values_agree_with_the_search() {
+        compare_with_search(Stack::default, quorate_checker::Object::Stack);
+    }
+
+    #[test]
+    fn priority_queues_of_distinct_values_agree_with_the_search() {
+        compare_with_search(PriorityQueue::default, quorate_checker::Object::PriorityQueue);
+    }
+
+    /// Here, hundreds of values must have been popped, by one pop of unknown outcome too few. No search can confirm that.
+    #[test]
+    fn a_settled_verdict_does_not_wait_for_the_budget() {
+        static QUESTIONS: AtomicU64 = AtomicU64::new(2_000_000);
+        let object = quorate_checker::Object::Stack;
+        let shape = Queues {
+            object,
+            op_count: 100_000,
+            is_damaged: true,
+            info_per_mille: 10,
+            ..Queues::PLAIN
+        };
+        let (model, events) = (Stack::default(), queues::history(3, shape));
+        let cancel = quorate_checker::Cancel::after(&QUESTIONS);
+        let budget = Budget { cancel, ..Budget::GENEROUS };
+        let report = check_calls(&model, &recorded(&model, &events), [0], budget).next();
+        assert_eq!(report.map(|report| report.verdict()), Some(Verdict::Invalid));
+        assert!(!cancel.is_requested());
+    }
 }

@@ -258,32 +258,45 @@ fn check_all(model: Model, events: &[Event], budget: Budget) -> Verdict {
     results.iter().map(KeyResult::verdict).max().unwrap_or(Verdict::Valid)
 }
 
-#[test]
-fn every_check_ends_soon_after_its_limits() {
-    static QUESTIONS: AtomicU64 = AtomicU64::new(0);
-    let (cancel, begun) = (Cancel::after(&QUESTIONS), Instant::now());
-    let mut slow = Vec::new();
-    for (model, events) in hard() {
-        let mut last = None;
-        for (questions, steps) in [
-            (0, u64::MAX),
-            (100, u64::MAX),
-            (10_000, u64::MAX),
-            (u64::MAX, 1_000),
-            (u64::MAX, 10_000),
-        ] {
-            QUESTIONS.store(questions, Ordering::Relaxed);
-            let before = spent(begun);
-            let verdict = check_all(model, &events, Budget { steps, cancel, ..Budget::GENEROUS });
-            let time = spent(begun).saturating_sub(before);
-            println!("{:20} {questions:>20} {steps:>20} {} {time:?}", model.name(), verdict.name());
-            slow.extend((time > SOON).then(|| format!("{}: {time:?}", model.name())));
-            // More effort never changes a verdict, except from unknown.
-            let known =
-                [last, Some(verdict)].into_iter().flatten().filter(|v| *v != Verdict::Unknown);
-            assert!(known.clone().max() == known.min(), "{}: {last:?}, {verdict:?}", model.name());
-            last = Some(verdict).filter(|verdict| *verdict != Verdict::Unknown).or(last);
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_check_ends_soon_after_its_limits() {
+        static QUESTIONS: AtomicU64 = AtomicU64::new(0);
+        let (cancel, begun) = (Cancel::after(&QUESTIONS), Instant::now());
+        let mut slow = Vec::new();
+        for (model, events) in hard() {
+            let mut last = None;
+            for (questions, steps) in [
+                (0, u64::MAX),
+                (100, u64::MAX),
+                (10_000, u64::MAX),
+                (u64::MAX, 1_000),
+                (u64::MAX, 10_000),
+            ] {
+                QUESTIONS.store(questions, Ordering::Relaxed);
+                let before = spent(begun);
+                let verdict =
+                    check_all(model, &events, Budget { steps, cancel, ..Budget::GENEROUS });
+                let time = spent(begun).saturating_sub(before);
+                println!(
+                    "{:20} {questions:>20} {steps:>20} {} {time:?}",
+                    model.name(),
+                    verdict.name()
+                );
+                slow.extend((time > SOON).then(|| format!("{}: {time:?}", model.name())));
+                // More effort never changes a verdict, except from unknown.
+                let known =
+                    [last, Some(verdict)].into_iter().flatten().filter(|v| *v != Verdict::Unknown);
+                assert!(
+                    known.clone().max() == known.min(),
+                    "{}: {last:?}, {verdict:?}",
+                    model.name()
+                );
+                last = Some(verdict).filter(|verdict| *verdict != Verdict::Unknown).or(last);
+            }
         }
+        assert!(slow.is_empty(), "{slow:#?}");
     }
-    assert!(slow.is_empty(), "{slow:#?}");
 }

@@ -32,18 +32,6 @@ fn decide_events(events: &[Event], kind: Kind, what: &str, expected: &[(Isolatio
 }
 
 #[test]
-fn lists_read_from_snapshots_have_snapshot_isolation() {
-    let expected = [
-        (Isolation::StrictSerializable, Verdict::Invalid),
-        (Isolation::StrongSnapshotIsolation, Verdict::Valid),
-        (Isolation::Serializable, Verdict::Invalid),
-    ];
-    for seed in 0..15 {
-        decide(Store::LISTS, seed, &expected);
-    }
-}
-
-#[test]
 fn old_snapshots_have_snapshot_isolation_but_not_the_strong_one() {
     let expected = [
         (Isolation::StrongSnapshotIsolation, Verdict::Invalid),
@@ -140,4 +128,20 @@ fn thousands_of_reads_from_a_replica_that_has_stopped_are_serializable() {
         (Isolation::Serializable, Verdict::Valid),
     ];
     decide_events(&all, store.kind, "a stopped replica", &expected);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn lists_read_from_snapshots_have_snapshot_isolation() {
+        let expected = [
+            (Isolation::StrictSerializable, Verdict::Invalid),
+            (Isolation::StrongSnapshotIsolation, Verdict::Valid),
+            (Isolation::Serializable, Verdict::Invalid),
+        ];
+        for seed in 0..15 {
+            decide(Store::LISTS, seed, &expected);
+        }
+    }
 }

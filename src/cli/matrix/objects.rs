@@ -263,12 +263,17 @@ fn wrong_results(store: usize, (workload, promise): (&str, &str)) -> Vec<String>
     wrong
 }
 
-#[test]
-fn a_write_is_lost_only_if_the_store_returns_a_later_one() {
-    obey_parent();
-    let pairs: Vec<_> =
-        (0..DESIGNS.len()).flat_map(|store| WORKLOADS.map(|it| (store, it))).collect();
-    let wrong = pairs.into_par_iter().flat_map(|(store, workload)| wrong_results(store, workload));
-    let wrong: Vec<String> = wrong.collect();
-    assert!(wrong.is_empty(), "{} wrong results:\n{}", wrong.len(), wrong.join("\n"));
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_write_is_lost_only_if_the_store_returns_a_later_one() {
+        obey_parent();
+        let pairs: Vec<_> =
+            (0..DESIGNS.len()).flat_map(|store| WORKLOADS.map(|it| (store, it))).collect();
+        let wrong =
+            pairs.into_par_iter().flat_map(|(store, workload)| wrong_results(store, workload));
+        let wrong: Vec<String> = wrong.collect();
+        assert!(wrong.is_empty(), "{} wrong results:\n{}", wrong.len(), wrong.join("\n"));
+    }
 }

@@ -49,61 +49,6 @@ fn a_killed_campaign_continues() {
 }
 
 #[test]
-fn a_failure_is_shrunk_and_can_be_run_again() {
-    if !has_python() {
-        return;
-    }
-    let shell = prepared(" --bug zeros\"\n[[nemesis]]\nfault = \"pause\"\nduration = \"10ms\"");
-    let result = shell.quorate("torture w.toml --runs 1 --shrink-runs 1 --json").ends(1).json();
-    assert_eq!(result["groups"][0]["file"], "torture/w-1-shrunk.toml --seed 1", "{result:#}");
-    let has_fault = |name| fs::read_to_string(shell.path(name)).expect("saved").contains("pause");
-    assert!(has_fault("torture/w-1.toml") && !has_fault("torture/w-1-shrunk.toml"));
-    shell.quorate("check torture/runs/1/history.jsonl").ends(1);
-    shell.quorate("merge torture --into all").ends(1);
-    shell.quorate("run all/w-1-shrunk.toml --seed 1").ends(1);
-}
-
-#[test]
-fn calibration_counts_only_the_bugs_that_show() {
-    if !has_python() {
-        return;
-    }
-    let command = "calibrate w.toml --bugs zeros,harmless --runs 1 --jobs 3 --json";
-    let result = prepared("\"").quorate(command).ends(1).json();
-    assert_eq!(result["headline"]["text"], "1 of 2 mutants survive: harmless", "{result:#}");
-    let command = "torture w.toml --runs 1 --shrink-runs 0";
-    let out = prepared(" --bug garbage\"").quorate(command).ends(1).out;
-    assert!(out.starts_with("✗ Not as expected: node-failure"), "{out}");
-}
-
-#[test]
-fn the_same_exception_in_another_function_is_a_new_finding() {
-    if !has_python() {
-        return;
-    }
-    let shell = prepared("\"");
-    let night = |function: &str, known: &str| {
-        let program = format!(
-            "import json\ninit = json.loads(input())\nbody = {{'type': 'init_ok', 'in_reply_to': init['body']['msg_id']}}\n\
-             print(json.dumps({{'src': init['dest'], 'dest': init['src'], 'body': body}}), flush=True)\ninput()\n\
-             def {function}(): {{}}['a']\n{function}()"
-        );
-        shell.write("crash.py", program);
-        shell.write("crash.toml", "[maelstrom]\nstart = \"python3 crash.py\"");
-        let id = format!("crash.node-failure.{known}");
-        shell.write("known.toml", format!("[[known]]\nid = \"{id}\"\nreason = \"ticket\""));
-        shell.quorate("torture crash.toml --runs 1 --shrink-runs 0 --archive a --known known.toml")
-    };
-    let first = night("step", "other").ends(1).out;
-    assert!(first.contains("keyerror-in-step"), "{first}");
-    let second = night("apply", "keyerror-in-step").ends(1).out;
-    assert!(second.contains("keyerror-in-apply"), "{second}");
-    assert!(shell.path("a/findings/crash.node-failure.keyerror-in-step.toml").exists());
-    // No run has tested anything else, so a known crash leaves the night inconclusive.
-    night("third", "keyerror").ends(2);
-}
-
-#[test]
 fn what_does_not_apply_is_refused_before_any_run() {
     let shell = prepared("\"");
     shell.write("sim.toml", "[cluster]");
@@ -140,30 +85,6 @@ for line in sys.stdin:
 "#;
 
 #[test]
-fn five_nights_of_a_program() {
-    if !has_python() {
-        return;
-    }
-    let shell = Shell::new();
-    let clients = "count = 2\nkeys = 2\nops = 300\nmix = { read = 1, write = 1 }\nlatency = \"constant 10us\"";
-    let clients = format!("[clients]\n{clients}\ntimeout = \"10s\"\nsettle = \"1ms\"");
-    shell.write(
-        "w.toml",
-        format!("{clients}\n[cluster]\nnodes = 1\n[maelstrom]\nstart = \"python3 node.py\""),
-    );
-    five_nights::play(&shell, ("w.toml --shrink-runs 0", 5), "--jobs 2", |bugs| {
-        shell.write("node.py", format!("BUGS = {:?}{REGISTERS}", bugs.map(u8::from)));
-    });
-    let summary = five_nights::stores(&shell)
-        .into_iter()
-        .map(|store| shell.json(&format!("{}/summary.json", store.display())));
-    let software: Vec<_> =
-        summary.map(|summary| summary["workloads"][0]["software"].clone()).collect();
-    assert!(software[0] == software[4] && software[0] != software[1], "{software:?}");
-    shell.quorate("check nights/findings/w.unwritten-value/history.jsonl").ends(1);
-}
-
-#[test]
 fn runs_that_an_accepted_crash_has_ended_are_no_passes() {
     if !has_python() {
         return;
@@ -188,4 +109,90 @@ fn runs_that_an_accepted_crash_has_ended_are_no_passes() {
             .err
             .contains("the same kind of nodes")
     );
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_failure_is_shrunk_and_can_be_run_again() {
+        if !has_python() {
+            return;
+        }
+        let shell = prepared(" --bug zeros\"\n[[nemesis]]\nfault = \"pause\"\nduration = \"10ms\"");
+        let result = shell.quorate("torture w.toml --runs 1 --shrink-runs 1 --json").ends(1).json();
+        assert_eq!(result["groups"][0]["file"], "torture/w-1-shrunk.toml --seed 1", "{result:#}");
+        let has_fault =
+            |name| fs::read_to_string(shell.path(name)).expect("saved").contains("pause");
+        assert!(has_fault("torture/w-1.toml") && !has_fault("torture/w-1-shrunk.toml"));
+        shell.quorate("check torture/runs/1/history.jsonl").ends(1);
+        shell.quorate("merge torture --into all").ends(1);
+        shell.quorate("run all/w-1-shrunk.toml --seed 1").ends(1);
+    }
+
+    #[test]
+    fn calibration_counts_only_the_bugs_that_show() {
+        if !has_python() {
+            return;
+        }
+        let command = "calibrate w.toml --bugs zeros,harmless --runs 1 --jobs 3 --json";
+        let result = prepared("\"").quorate(command).ends(1).json();
+        assert_eq!(result["headline"]["text"], "1 of 2 mutants survive: harmless", "{result:#}");
+        let command = "torture w.toml --runs 1 --shrink-runs 0";
+        let out = prepared(" --bug garbage\"").quorate(command).ends(1).out;
+        assert!(out.starts_with("✗ Not as expected: node-failure"), "{out}");
+    }
+
+    #[test]
+    fn the_same_exception_in_another_function_is_a_new_finding() {
+        if !has_python() {
+            return;
+        }
+        let shell = prepared("\"");
+        let night = |function: &str, known: &str| {
+            let program = format!(
+                "import json\ninit = json.loads(input())\nbody = {{'type': 'init_ok', 'in_reply_to': init['body']['msg_id']}}\n\
+                 print(json.dumps({{'src': init['dest'], 'dest': init['src'], 'body': body}}), flush=True)\ninput()\n\
+                 def {function}(): {{}}['a']\n{function}()"
+            );
+            shell.write("crash.py", program);
+            shell.write("crash.toml", "[maelstrom]\nstart = \"python3 crash.py\"");
+            let id = format!("crash.node-failure.{known}");
+            shell.write("known.toml", format!("[[known]]\nid = \"{id}\"\nreason = \"ticket\""));
+            shell.quorate(
+                "torture crash.toml --runs 1 --shrink-runs 0 --archive a --known known.toml",
+            )
+        };
+        let first = night("step", "other").ends(1).out;
+        assert!(first.contains("keyerror-in-step"), "{first}");
+        let second = night("apply", "keyerror-in-step").ends(1).out;
+        assert!(second.contains("keyerror-in-apply"), "{second}");
+        assert!(shell.path("a/findings/crash.node-failure.keyerror-in-step.toml").exists());
+        // No run has tested anything else, so a known crash leaves the night inconclusive.
+        night("third", "keyerror").ends(2);
+    }
+
+    #[test]
+    fn five_nights_of_a_program() {
+        if !has_python() {
+            return;
+        }
+        let shell = Shell::new();
+        let clients = "count = 2\nkeys = 2\nops = 300\nmix = { read = 1, write = 1 }\nlatency = \"constant 10us\"";
+        let clients = format!("[clients]\n{clients}\ntimeout = \"10s\"\nsettle = \"1ms\"");
+        shell.write(
+            "w.toml",
+            format!("{clients}\n[cluster]\nnodes = 1\n[maelstrom]\nstart = \"python3 node.py\""),
+        );
+        five_nights::play(&shell, ("w.toml --shrink-runs 0", 5), "--jobs 2", |bugs| {
+            shell.write("node.py", format!("BUGS = {:?}{REGISTERS}", bugs.map(u8::from)));
+        });
+        let summary = five_nights::stores(&shell)
+            .into_iter()
+            .map(|store| shell.json(&format!("{}/summary.json", store.display())));
+        let software: Vec<_> =
+            summary.map(|summary| summary["workloads"][0]["software"].clone()).collect();
+        assert!(software[0] == software[4] && software[0] != software[1], "{software:?}");
+        shell.quorate("check nights/findings/w.unwritten-value/history.jsonl").ends(1);
+    }
 }

@@ -57,23 +57,6 @@ fn majority_quorums_in_python_are_linearizable_under_every_fault() {
 }
 
 #[test]
-fn raft_in_python_is_linearizable_unless_a_rule_is_broken() {
-    if !has_python() {
-        return;
-    }
-    // If a busy machine needs a second to start Python, the next crash comes first, and the run is rightly inconclusive.
-    until_shown(|| run_as_expected("raft", "kept"));
-    let shell = Shell::new();
-    let workload = fs::read_to_string(project("workloads/maelstrom/raft.toml"));
-    let path = project("workloads/maelstrom/raft.py");
-    let workload = workload.expect("it is there").replace("workloads/maelstrom/raft.py", &path);
-    shell.write("w.toml", workload.replace("raft.py", "raft.py --bug votes-for-anyone"));
-    let run = "run w.toml --seed 1 --until-violation --json";
-    let verdict = until_shown(|| shell.quorate(run).shows(1)).json();
-    assert_eq!(verdict["judgement"], "broken", "{verdict:#}");
-}
-
-#[test]
 fn local_reads_are_stale() {
     if has_python() {
         until_shown(|| run_as_expected("local-reads", "broken"));
@@ -95,30 +78,6 @@ fn asking(store: &str, mix: &str) -> Called {
     shell.quorate("run w.toml --seed 1 --json")
 }
 
-#[test]
-fn services_are_as_consistent_as_they_are_meant_to_be() {
-    if !has_python() {
-        return;
-    }
-    let lin = asking("lin-kv", "read = 2, write = 1, cas = 1").ends(0).json();
-    assert_eq!(lin["judgement"], "kept", "{lin:#}");
-    // Some compare-and-sets succeed, and some fail.
-    for outcome in ["ok", "fail"] {
-        assert!(lin["evidence"]["outcomes"]["cas"][outcome].as_u64() > Some(0), "{lin:#}");
-    }
-    for (store, expected) in [("seq-kv", "valid"), ("lww-kv", "invalid")] {
-        until_shown(|| {
-            let weak = asking(store, "read = 2, write = 1").shows(1)?.json();
-            let conditions = weak["conditions"].as_array().expect("results by condition");
-            let sequential = conditions.iter().find(|one| one["condition"] == "sequential");
-            let verdict = &sequential.expect("it is there")["verdict"];
-            // Sequential consistency is what `seq-kv` guarantees.
-            assert!(verdict == expected || store != "seq-kv", "{weak:#}");
-            or_miss(verdict == expected, &weak)
-        });
-    }
-}
-
 /// All faults and recoveries, in order.
 fn faults(shell: &Shell, run: &str) -> Vec<String> {
     let history = fs::read_to_string(shell.path(&format!("{run}/history.jsonl")));
@@ -126,28 +85,6 @@ fn faults(shell: &Shell, run: &str) -> Vec<String> {
     let events = history.lines().map(|line| shell::read_json(line.as_bytes()));
     let events = events.filter(|event| event["process"] == "nemesis");
     events.map(|event| format!("{} {}", event["f"], event["value"])).collect()
-}
-
-#[test]
-fn the_same_seed_injects_the_same_faults() {
-    if !has_python() {
-        return;
-    }
-    let program = project("workloads/maelstrom/abd.py");
-    let of_seed = |seed: u64| {
-        let shell = Shell::new();
-        let text = format!(
-            "[maelstrom]\nstart = \"python3 {program}\"\n[clients]\ntime_limit = \"2s\"\n\
-             [[nemesis]]\nfault = \"partition\"\ninterval = \"200ms\"\nduration = \"200ms\"\n"
-        );
-        shell.write("w.toml", text);
-        shell.quorate(&format!("run w.toml --seed {seed} --quiet")).ends(0);
-        let run = shell.only_run();
-        faults(&shell, &run)[..6].to_vec()
-    };
-    let first = of_seed(1);
-    assert_eq!(first, of_seed(1));
-    assert_ne!(first, of_seed(2));
 }
 
 #[test]
@@ -215,95 +152,164 @@ fn partitioned(program: &str, workload: &str, options: &str) -> Called {
     shell.quorate(&format!("run w.toml --seed 1 --json {options}"))
 }
 
-#[test]
-fn sets_converge_if_nodes_repeat_their_gossip() {
-    if !has_python() {
-        return;
-    }
-    for workload in ["broadcast", "g-set"] {
-        assert!(headline("gossip.py", workload, "").starts_with("Eventually consistent"));
-    }
-    assert_caught("gossip.py --once", "broadcast", "", |text| {
-        text.starts_with("BUG: eventual consistency is guaranteed but was violated")
-    });
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn logs_are_durable_if_one_node_assigns_all_offsets() {
-    if !has_python() {
-        return;
+    #[test]
+    fn raft_in_python_is_linearizable_unless_a_rule_is_broken() {
+        if !has_python() {
+            return;
+        }
+        // If a busy machine needs a second to start Python, the next crash comes first, and the run is rightly inconclusive.
+        until_shown(|| run_as_expected("raft", "kept"));
+        let shell = Shell::new();
+        let workload = fs::read_to_string(project("workloads/maelstrom/raft.toml"));
+        let path = project("workloads/maelstrom/raft.py");
+        let workload = workload.expect("it is there").replace("workloads/maelstrom/raft.py", &path);
+        shell.write("w.toml", workload.replace("raft.py", "raft.py --bug votes-for-anyone"));
+        let run = "run w.toml --seed 1 --until-violation --json";
+        let verdict = until_shown(|| shell.quorate(run).shows(1)).json();
+        assert_eq!(verdict["judgement"], "broken", "{verdict:#}");
     }
-    assert!(headline("log.py", "kafka", "").starts_with("Durable"));
-    assert_caught("log.py --local-offsets", "kafka", "", |text| {
-        text.ends_with("inconsistent offsets")
-    });
-}
 
-#[test]
-fn counters_converge_if_nodes_repeat_their_totals() {
-    if !has_python() {
-        return;
+    #[test]
+    fn services_are_as_consistent_as_they_are_meant_to_be() {
+        if !has_python() {
+            return;
+        }
+        let lin = asking("lin-kv", "read = 2, write = 1, cas = 1").ends(0).json();
+        assert_eq!(lin["judgement"], "kept", "{lin:#}");
+        // Some compare-and-sets succeed, and some fail.
+        for outcome in ["ok", "fail"] {
+            assert!(lin["evidence"]["outcomes"]["cas"][outcome].as_u64() > Some(0), "{lin:#}");
+        }
+        for (store, expected) in [("seq-kv", "valid"), ("lww-kv", "invalid")] {
+            until_shown(|| {
+                let weak = asking(store, "read = 2, write = 1").shows(1)?.json();
+                let conditions = weak["conditions"].as_array().expect("results by condition");
+                let sequential = conditions.iter().find(|one| one["condition"] == "sequential");
+                let verdict = &sequential.expect("it is there")["verdict"];
+                // Sequential consistency is what `seq-kv` guarantees.
+                assert!(verdict == expected || store != "seq-kv", "{weak:#}");
+                or_miss(verdict == expected, &weak)
+            });
+        }
     }
-    for workload in ["g-counter", "pn-counter"] {
-        assert!(headline("counter.py", workload, "").starts_with("Eventually consistent"));
-        let broken = "BUG: eventual consistency is guaranteed but was violated: no convergence";
-        assert_caught("counter.py --once", workload, "", |text| text == broken);
-    }
-}
 
-#[test]
-fn identifiers_are_unique_if_they_name_their_node() {
-    if !has_python() {
-        return;
+    #[test]
+    fn the_same_seed_injects_the_same_faults() {
+        if !has_python() {
+            return;
+        }
+        let program = project("workloads/maelstrom/abd.py");
+        let of_seed = |seed: u64| {
+            let shell = Shell::new();
+            let text = format!(
+                "[maelstrom]\nstart = \"python3 {program}\"\n[clients]\ntime_limit = \"2s\"\n\
+                 [[nemesis]]\nfault = \"partition\"\ninterval = \"200ms\"\nduration = \"200ms\"\n"
+            );
+            shell.write("w.toml", text);
+            shell.quorate(&format!("run w.toml --seed {seed} --quiet")).ends(0);
+            let run = shell.only_run();
+            faults(&shell, &run)[..6].to_vec()
+        };
+        let first = of_seed(1);
+        assert_eq!(first, of_seed(1));
+        assert_ne!(first, of_seed(2));
     }
-    assert!(headline("ids.py", "unique-ids", "--nemesis partition,crash").starts_with("Correct"));
-    assert_caught("ids.py --numbers", "unique-ids", "", |text| text.ends_with("duplicate id"));
-}
 
-#[test]
-fn echoes_are_compared_with_their_requests() {
-    if !has_python() {
-        return;
-    }
-    assert!(headline("echo.py", "echo", "").starts_with("Correct"));
-    assert_caught("echo.py --previous", "echo", "", |text| {
-        text.starts_with("BUG: correctness is guaranteed")
-    });
-}
-
-#[test]
-fn transactions_are_checked_for_the_isolation_level_that_they_promise() {
-    if !has_python() {
-        return;
-    }
-    let serializable = "--condition serializable";
-    for workload in ["txn-list-append", "txn-rw-register"] {
-        assert!(headline("transactions.py", workload, "").starts_with("Strict serializable"));
-        let old = "transactions.py --local-reads";
-        let broken = "BUG: strict serializability is guaranteed but was violated";
-        assert_caught(old, workload, "", |text| text.starts_with(broken));
-        assert!(headline(old, workload, serializable).starts_with("Serializable"));
-        assert_caught("transactions.py --local", workload, serializable, |text| {
-            text.starts_with("BUG: serializability is guaranteed")
+    #[test]
+    fn sets_converge_if_nodes_repeat_their_gossip() {
+        if !has_python() {
+            return;
+        }
+        for workload in ["broadcast", "g-set"] {
+            assert!(headline("gossip.py", workload, "").starts_with("Eventually consistent"));
+        }
+        assert_caught("gossip.py --once", "broadcast", "", |text| {
+            text.starts_with("BUG: eventual consistency is guaranteed but was violated")
         });
     }
-}
 
-#[test]
-fn locks_are_exclusive_if_one_node_grants_them() {
-    if !has_python() {
-        return;
+    #[test]
+    fn logs_are_durable_if_one_node_assigns_all_offsets() {
+        if !has_python() {
+            return;
+        }
+        assert!(headline("log.py", "kafka", "").starts_with("Durable"));
+        assert_caught("log.py --local-offsets", "kafka", "", |text| {
+            text.ends_with("inconsistent offsets")
+        });
     }
-    for (flag, code, judgement) in [("", 0, "kept"), ("--local", 1, "broken")] {
-        let (shell, program) = (Shell::new(), project("workloads/maelstrom/mutex.py"));
-        let text = format!(
-            "[maelstrom]\nstart = \"python3 {program} {flag}\"\nworkload = \"lin-mutex\"\n\
-             [clients]\nops = 400\ntimeout = \"2s\"\nsettle = \"10ms\"\n"
+
+    #[test]
+    fn counters_converge_if_nodes_repeat_their_totals() {
+        if !has_python() {
+            return;
+        }
+        for workload in ["g-counter", "pn-counter"] {
+            assert!(headline("counter.py", workload, "").starts_with("Eventually consistent"));
+            let broken = "BUG: eventual consistency is guaranteed but was violated: no convergence";
+            assert_caught("counter.py --once", workload, "", |text| text == broken);
+        }
+    }
+
+    #[test]
+    fn identifiers_are_unique_if_they_name_their_node() {
+        if !has_python() {
+            return;
+        }
+        assert!(
+            headline("ids.py", "unique-ids", "--nemesis partition,crash").starts_with("Correct")
         );
-        shell.write("w.toml", text);
-        let run = || shell.quorate("run w.toml --seed 1 --json");
-        let called = if code == 0 { run().ends(0) } else { until_shown(|| run().shows(code)) };
-        let verdict = called.json();
-        assert_eq!(verdict["judgement"], judgement, "{verdict:#}");
+        assert_caught("ids.py --numbers", "unique-ids", "", |text| text.ends_with("duplicate id"));
+    }
+
+    #[test]
+    fn echoes_are_compared_with_their_requests() {
+        if !has_python() {
+            return;
+        }
+        assert!(headline("echo.py", "echo", "").starts_with("Correct"));
+        assert_caught("echo.py --previous", "echo", "", |text| {
+            text.starts_with("BUG: correctness is guaranteed")
+        });
+    }
+
+    #[test]
+    fn transactions_are_checked_for_the_isolation_level_that_they_promise() {
+        if !has_python() {
+            return;
+        }
+        let serializable = "--condition serializable";
+        for workload in ["txn-list-append", "txn-rw-register"] {
+            assert!(headline("transactions.py", workload, "").starts_with("Strict serializable"));
+            let old = "transactions.py --local-reads";
+            let broken = "BUG: strict serializability is guaranteed but was violated";
+            assert_caught(old, workload, "", |text| text.starts_with(broken));
+            assert!(headline(old, workload, serializable).starts_with("Serializable"));
+            assert_caught("transactions.py --local", workload, serializable, |text| {
+                text.starts_with("BUG: serializability is guaranteed")
+            });
+        }
+    }
+
+    #[test]
+    fn locks_are_exclusive_if_one_node_grants_them() {
+        if !has_python() {
+            return;
+        }
+        for (flag, code, judgement) in [("", 0, "kept"), ("--local", 1, "broken")] {
+            let (shell, program) = (Shell::new(), project("workloads/maelstrom/mutex.py"));
+            let text = format!(
+                "[maelstrom]\nstart = \"python3 {program} {flag}\"\nworkload = \"lin-mutex\"\n\
+                 [clients]\nops = 400\ntimeout = \"2s\"\nsettle = \"10ms\"\n"
+            );
+            shell.write("w.toml", text);
+            let run = || shell.quorate("run w.toml --seed 1 --json");
+            let called = if code == 0 { run().ends(0) } else { until_shown(|| run().shows(code)) };
+            let verdict = called.json();
+            assert_eq!(verdict["judgement"], judgement, "{verdict:#}");
+        }
     }
 }

@@ -90,22 +90,27 @@ fn other_nodes_refuse_stale_messages() {
     assert!(!shell.path("store").exists(), "a run was created");
 }
 
-#[test]
-fn torture_finds_that_raft_counts_votes_of_earlier_terms() {
-    if !has_python() {
-        return;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn torture_finds_that_raft_counts_votes_of_earlier_terms() {
+        if !has_python() {
+            return;
+        }
+        let shell = Shell::new();
+        let read = |name| {
+            fs::read_to_string(project(&format!("workloads/maelstrom/{name}")))
+                .expect("it is there")
+        };
+        let check = r#"body["term"] == self.term and not self.leader"#;
+        let mistake = check.replace("==", "<=");
+        assert!(read("raft.py").contains(check));
+        shell.write("raft.py", read("raft.py").replace(check, &mistake));
+        shell.write("w.toml", read("raft.toml").replace("workloads/maelstrom/", ""));
+        let call = "torture w.toml --runs 4 --jobs 2 --run-time 20s --shrink-runs 0";
+        shell.quorate(call).ends(1);
+        let rows = fs::read_to_string(shell.path("torture/rows.jsonl")).expect("it is stored");
+        assert!(rows.contains(r#""judgement":"broken""#), "{rows}");
     }
-    let shell = Shell::new();
-    let read = |name| {
-        fs::read_to_string(project(&format!("workloads/maelstrom/{name}"))).expect("it is there")
-    };
-    let check = r#"body["term"] == self.term and not self.leader"#;
-    let mistake = check.replace("==", "<=");
-    assert!(read("raft.py").contains(check));
-    shell.write("raft.py", read("raft.py").replace(check, &mistake));
-    shell.write("w.toml", read("raft.toml").replace("workloads/maelstrom/", ""));
-    let call = "torture w.toml --runs 4 --jobs 2 --run-time 20s --shrink-runs 0";
-    shell.quorate(call).ends(1);
-    let rows = fs::read_to_string(shell.path("torture/rows.jsonl")).expect("it is stored");
-    assert!(rows.contains(r#""judgement":"broken""#), "{rows}");
 }

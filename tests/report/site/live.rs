@@ -56,56 +56,65 @@ impl Growing {
     }
 }
 
-#[test]
-fn a_run_in_progress_is_checked_up_to_the_last_whole_line() {
-    let mut growing = Growing::new();
-    let site = Site::of(&growing.reports, "store");
-    let status = || -> Value {
-        let answer = site.get(&format!("/runs/{RUN}/live"));
-        serde_json::from_slice(&answer.body).expect("it is JSON")
-    };
-    assert_eq!((&status()["begun"], &status()["state"]), (&json!(0), &json!("running")));
-    growing.grow(300);
-    let first = status();
-    let begun = first["begun"].as_u64().expect("a number");
-    assert!((100..=200).contains(&begun), "{first}");
-    assert_eq!(first["permille"].as_u64(), Some(begun * 1000 / 400), "{first}");
-    assert_eq!((&first["verdict"], &first["problem"]), (&json!("valid"), &Value::Null), "{first}");
-    growing.grow(200);
-    assert!(status()["begun"].as_u64() > Some(begun), "{}", status());
-    assert!(site.get("/").text().contains("running"));
-    growing.judge();
-    assert_eq!(status(), json!({ "state": "valid", "live": false }));
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn a_run_without_a_process_is_shown_as_aborted() {
-    let growing = Growing::new();
-    let file = growing.reports.path(&format!("store/{RUN}/run.json"));
-    let text = fs::read_to_string(&file).expect("it is readable");
-    // Above the largest process ID on Linux.
-    let mine = format!("\"process\":{}", std::process::id());
-    fs::write(&file, text.replace(&mine, "\"process\":4194305")).expect("it is writable");
-    let site = Site::of(&growing.reports, "store");
-    let page = site.get(&format!("/runs/{RUN}")).text();
-    assert!(page.contains("aborted") && page.contains("quorate check "), "{page}");
-    assert!(!page.contains("In progress"), "{page}");
-}
-
-#[test]
-fn the_page_of_a_run_updates_until_the_run_ends() {
-    in_browser(|browser| {
+    #[test]
+    fn a_run_in_progress_is_checked_up_to_the_last_whole_line() {
         let mut growing = Growing::new();
         let site = Site::of(&growing.reports, "store");
-        browser.visit(&site.url(&format!("/runs/{RUN}")));
-        let live = |name: &str| format!("document.querySelector('[data-live={name}]').textContent");
-        browser.until(&format!("{}.startsWith('0 started')", live("operations")));
+        let status = || -> Value {
+            let answer = site.get(&format!("/runs/{RUN}/live"));
+            serde_json::from_slice(&answer.body).expect("it is JSON")
+        };
+        assert_eq!((&status()["begun"], &status()["state"]), (&json!(0), &json!("running")));
         growing.grow(300);
-        browser.until("document.querySelector('progress').value > 0");
-        assert_eq!(browser.text("[data-live=verdict]"), "valid so far");
+        let first = status();
+        let begun = first["begun"].as_u64().expect("a number");
+        assert!((100..=200).contains(&begun), "{first}");
+        assert_eq!(first["permille"].as_u64(), Some(begun * 1000 / 400), "{first}");
+        assert_eq!(
+            (&first["verdict"], &first["problem"]),
+            (&json!("valid"), &Value::Null),
+            "{first}"
+        );
+        growing.grow(200);
+        assert!(status()["begun"].as_u64() > Some(begun), "{}", status());
+        assert!(site.get("/").text().contains("running"));
         growing.judge();
-        // The page reloads itself, and shows the verdict.
-        browser.until("document.querySelector('.badge').textContent.includes('valid')");
-        assert_eq!(browser.value("document.querySelector('#live')"), Value::Null);
-    });
+        assert_eq!(status(), json!({ "state": "valid", "live": false }));
+    }
+
+    #[test]
+    fn a_run_without_a_process_is_shown_as_aborted() {
+        let growing = Growing::new();
+        let file = growing.reports.path(&format!("store/{RUN}/run.json"));
+        let text = fs::read_to_string(&file).expect("it is readable");
+        // Above the largest process ID on Linux.
+        let mine = format!("\"process\":{}", std::process::id());
+        fs::write(&file, text.replace(&mine, "\"process\":4194305")).expect("it is writable");
+        let site = Site::of(&growing.reports, "store");
+        let page = site.get(&format!("/runs/{RUN}")).text();
+        assert!(page.contains("aborted") && page.contains("quorate check "), "{page}");
+        assert!(!page.contains("In progress"), "{page}");
+    }
+
+    #[test]
+    fn the_page_of_a_run_updates_until_the_run_ends() {
+        in_browser(|browser| {
+            let mut growing = Growing::new();
+            let site = Site::of(&growing.reports, "store");
+            browser.visit(&site.url(&format!("/runs/{RUN}")));
+            let live =
+                |name: &str| format!("document.querySelector('[data-live={name}]').textContent");
+            browser.until(&format!("{}.startsWith('0 started')", live("operations")));
+            growing.grow(300);
+            browser.until("document.querySelector('progress').value > 0");
+            assert_eq!(browser.text("[data-live=verdict]"), "valid so far");
+            growing.judge();
+            // The page reloads itself, and shows the verdict.
+            browser.until("document.querySelector('.badge').textContent.includes('valid')");
+            assert_eq!(browser.value("document.querySelector('#live')"), Value::Null);
+        });
+    }
 }

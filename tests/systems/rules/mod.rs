@@ -71,15 +71,6 @@ fn consul_follows_its_rule() {
 }
 
 #[test]
-fn etcd_follows_its_rule() {
-    let modes = &[
-        ("linearizable", "put", "--read linearizable"),
-        ("serializable", "put", "--read serializable"),
-    ];
-    assert_agrees("etcd", &[Setup { modes, failover: 4, ..LED }]);
-}
-
-#[test]
 fn galera_follows_its_rule() {
     let modes = &[("local", "commit", "--read 0"), ("sync", "commit", "--read 1")];
     assert_agrees("galera", &[Setup { modes, ..ALIKE }]);
@@ -147,24 +138,6 @@ fn nats_with_synced_writes_follows_its_rule() {
     assert_agrees("nats", &[Setup { options, modes, failover: 12, ..LED }]);
 }
 
-#[test]
-fn postgresql_follows_its_rule() {
-    let postgresql = Setup {
-        options: "--with no-failover --set synchronous_standby_names=ANY 1 (*)",
-        modes: &[
-            ("primary", "on", "--read primary --write on"),
-            ("any", "remote_apply", "--read prefer-standby --write remote_apply"),
-            ("primary", "remote_write", "--read primary --write remote_write"),
-            ("any", "local", "--read prefer-standby --write local"),
-            ("primary", "off", "--read primary --write off"),
-        ],
-        kills: &[&[Node(2), Node(1)], &[Node(0), Node(1)]],
-        failover: 1,
-        ..LED
-    };
-    assert_agrees("postgresql", &[postgresql]);
-}
-
 /// For `explain`, a classic queue with more than one replica is mirrored.
 #[test]
 fn rabbitmq_follows_its_rule() {
@@ -179,17 +152,48 @@ fn rabbitmq_follows_its_rule() {
 }
 
 #[test]
-fn redis_follows_its_rule() {
-    let modes = &[
-        ("primary", "async", "--read primary --write async"),
-        ("any", "wait-one", "--read replica --write 1"),
-        ("primary", "wait-majority", "--read primary --write 1"),
-    ];
-    assert_agrees("redis", &[Setup { modes, ..LED }]);
-}
-
-#[test]
 fn zookeeper_follows_its_rule() {
     let modes = &[("plain", "set", "--read plain"), ("sync", "set", "--read sync")];
     assert_agrees("zookeeper", &[Setup { modes, ..LED }]);
+}
+
+mod sample {
+    use super::*;
+
+    #[test]
+    fn etcd_follows_its_rule() {
+        let modes = &[
+            ("linearizable", "put", "--read linearizable"),
+            ("serializable", "put", "--read serializable"),
+        ];
+        assert_agrees("etcd", &[Setup { modes, failover: 4, ..LED }]);
+    }
+
+    #[test]
+    fn postgresql_follows_its_rule() {
+        let postgresql = Setup {
+            options: "--with no-failover --set synchronous_standby_names=ANY 1 (*)",
+            modes: &[
+                ("primary", "on", "--read primary --write on"),
+                ("any", "remote_apply", "--read prefer-standby --write remote_apply"),
+                ("primary", "remote_write", "--read primary --write remote_write"),
+                ("any", "local", "--read prefer-standby --write local"),
+                ("primary", "off", "--read primary --write off"),
+            ],
+            kills: &[&[Node(2), Node(1)], &[Node(0), Node(1)]],
+            failover: 1,
+            ..LED
+        };
+        assert_agrees("postgresql", &[postgresql]);
+    }
+
+    #[test]
+    fn redis_follows_its_rule() {
+        let modes = &[
+            ("primary", "async", "--read primary --write async"),
+            ("any", "wait-one", "--read replica --write 1"),
+            ("primary", "wait-majority", "--read primary --write 1"),
+        ];
+        assert_agrees("redis", &[Setup { modes, ..LED }]);
+    }
 }
