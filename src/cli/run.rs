@@ -95,7 +95,7 @@ pub(super) struct RunArgs {
     /// Time limit, such as 30s; in virtual time if simulated. Each later phase may take as long, and 10 minutes more.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     time_limit: Option<Nanos>,
-    /// Seed of all random choices: a number, 0x… or a git commit (default: that of the workload file, or random).
+    /// Seed of all random choices: a number, 0x… or a git commit (default: that of the workload file, `QUORATE_SEED`, or random).
     #[arg(long)]
     seed: Option<Seed>,
     /// Where the cluster runs (default: sim; netns for an installed database, processes for an external program).
@@ -197,7 +197,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     }
     let of_server = workload.real().filter(|_| workload.own_server().is_some());
     super::database::refuse_lists(of_server.into_iter().flat_map(|real| &real.spec().settings))?;
-    let seed = args.seed.or(resolved.seed).map_or_else(random_seed, Ok)?;
+    let seed = args.seed.or(resolved.seed).map_or_else(default_seed, Ok)?;
     let world = world_of(args.world, &workload)?;
     if args.keep.until_violation {
         workload.need_registers("--until-violation")?;
@@ -272,8 +272,11 @@ fn perform(
     Ok(Performed { outcome: outcome?, trace, was_interrupted })
 }
 
-/// A seed of 32 bits, which are easier to type than 64.
-fn random_seed() -> Result<Seed> {
+/// The seed of a run that names none. A random one has 32 bits, which are easier to type than 64.
+fn default_seed() -> Result<Seed> {
+    if let Some(given) = std::env::var("QUORATE_SEED").ok().filter(|given| !given.is_empty()) {
+        return given.parse().map_err(|error| anyhow::anyhow!("QUORATE_SEED: {error}"));
+    }
     Ok(Seed(rand::rngs::SysRng.try_next_u32().context("cannot generate a random seed")?.into()))
 }
 
