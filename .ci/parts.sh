@@ -143,7 +143,7 @@ step_timing() {
     local status=0
     prepare_systems postgresql
     install_systems cassandra etcd kafka mongodb redis
-    QUORATE_RUNS=1 run_tests week "not test(at_length::) & test(${1-::})" --no-capture 2>&1 | tee "$logs/timing" || status=$?
+    QUORATE_RUNS=1 run_tests week "test(timed::) & test(${1-::})" --no-capture 2>&1 | tee "$logs/timing" || status=$?
     # nextest exits with 100 if a test has failed. On a noisy machine, that is only a measurement.
     [ "$status" = 0 ] || [ "$status" = 100 ] || exit "$status"
     awk '$1 ~ /^(PASS|FAIL|TIMEOUT)$/ && !seen[$NF]++ { print "measured: " $NF ": " ($1 == "PASS") " of 1" }' "$logs/timing" \
@@ -178,27 +178,59 @@ step_connect() {
     run_connect "tests/connect/test_$1.py"
 }
 
-# `--compose`, `--kubernetes`, Patroni or the Dockerfile.
-step_containers() {
+prepare_containers() {
     step_packages
     step_venv
-    step_build
     install_podman
     apt_install busybox-static containerd containernetworking-plugins curl docker.io etcd-client haproxy \
         mmdebstrap openssl pgbouncer procps socat
     install_systems etcd kafka mongodb postgresql redis
     conda_install pods coredns docker-compose kubernetes-client=1.34 kubernetes-node=1.34 kubernetes-server=1.34
     install_patroni
+}
+
+# `--compose`, `--kubernetes`, Patroni or the Dockerfile.
+step_containers() {
+    step_build
+    prepare_containers
     run_connect "tests/connect/test_$1.py"
+}
+
+# Installs the optimised program as the README says. The rest of the part tests that program.
+step_installed() {
+    local root=target/ci/installed
+    quorate=$root/bin/quorate
+    [[ $("$quorate" --version 2> /dev/null) = *"(${commit:0:7})"* ]] \
+        || flock "$state/build.lock" cargo install --locked --path . --root "$root"
+}
+
+# All files and command lines of earlier releases.
+step_replay() {
+    step_installed
+    tests/compat/run "$quorate"
+}
+
+# One run of a workload with faults. Its system must keep the guarantee, and the run must have tested that.
+step_once() {
+    local system=${1%%-*} store=$state/stores/$1
+    # Debian's ZooKeeper damages its data if a follower is interrupted while it catches up.
+    [ "$system" != zookeeper ] || system=zookeeper@3.9.5
+    step_packages
+    step_installed
+    install_systems "$system"
+    rm -rf "$store"
+    "$quorate" run "workloads/systems/$1.toml" --system "$system" --expect promise --seed 1 --store "$store"
+    grep --quiet '"process":"nemesis"' "$store"/*/history.jsonl || fail "the run had no fault"
 }
 
 # The commands of the manual. They run without a network, so Go gets the modules of the example first.
 step_manual() {
     retry go -C examples/own-store mod download
     conda_install garage garage
-    step_build
+    step_installed
     install_systems cassandra
-    step_containers manual
+    prepare_containers
+    run_connect tests/connect/test_manual.py --durations 10
 }
 
 # The code for macOS, on Linux: the quick tests, and what tests/connect/test_portable.py tries.
@@ -339,7 +371,8 @@ step_track_record() {
     tests/track_record.py --keep "$stores" "$quorate" "$1" | record_trend
 }
 
-step_install() { tests/install; }
+# The packaged crates, and the installation from Git. Optimising is left to the part `installed`.
+step_install() { tests/install --debug; }
 
 # An integration suite of the program.
 step_suite() {
@@ -356,7 +389,7 @@ step_suite() {
 ## Parts
 
 # Prints the parts whose schedule matches a regular expression.
-parts() { awk -v schedule="^($1)\$" '!/^#/ && $2 ~ schedule { print $1 }' .ci/parts.txt; }
+parts() { awk -v schedule="(^|,)($1)(,|\$)" '!/^#/ && $2 ~ schedule { print $1 }' .ci/parts.txt; }
 
 # Prints the parts that a name stands for: `systems` is all of its kind, and `long:promises` is a part with a filter.
 parts_of() {
@@ -372,6 +405,37 @@ has_passed() {
     local outcome at
     read -r outcome _ at <<< "$(result_of "$1")"
     [ "$outcome" = passed ] && { [ "$at" = "$commit" ] || $keeps_earlier; }
+}
+
+# Prints the seconds of the last pass of a part on this machine.
+measured_here() { awk -v part="$1" '$1 == part && $2 == "passed" { last = $3 } END { print last }' "$results"; }
+
+# Prints each part with its time: the one of this machine, or else the one in the table.
+print_list() {
+    local part seconds origin sum=0 unknown=0
+    for part in $all_parts; do
+        seconds=$(measured_here "$part") origin='on this machine'
+        [ -n "$seconds" ] || seconds=$(awk -v part="$part" '$1 == part { print $3 }' .ci/parts.txt) origin='on two cores'
+        if [ -n "$seconds" ]; then
+            printf '%-32s %5s s %s\n' "$part" "$seconds" "$origin"
+            sum=$((sum + seconds))
+        else
+            printf '%-32s not measured\n' "$part"
+            unknown=$((unknown + 1))
+        fi
+    done
+    echo "minutes in all: $(((sum + 59) / 60)); parts that are not measured: $unknown" >&2
+}
+
+save_times() {
+    local part seconds
+    for part in $known_parts; do
+        seconds=$(measured_here "$part")
+        [ -n "$seconds" ] || continue
+        awk -v part="$part" -v seconds="$seconds" '$1 == part { printf "%-31s %-17s %s\n", $1, $2, seconds; next } 1' \
+            .ci/parts.txt > "$state/parts.txt"
+        cp "$state/parts.txt" .ci/parts.txt
+    done
 }
 
 print_status() {
@@ -413,7 +477,8 @@ mkdir -p "$state/logs"
 touch "$results"
 case ${1-} in
     --help) usage; exit ;;
-    --list) echo "$all_parts"; exit ;;
+    --list) print_list; exit ;;
+    --save-times) save_times; exit ;;
     --status) print_status; exit ;;
     --again) : > "$results"; shift ;;
     --after-fix) keeps_earlier=true; shift ;;

@@ -55,7 +55,7 @@ jobs:
       - id: list
         run: |
           read -ra command <<< ".ci/$SCRIPT"
-          parts=$("${command[@]}" --list | grep -vx build | sed 's/.*/"&"/' | paste -sd ,)
+          parts=$("${command[@]}" --list | cut -d ' ' -f 1 | grep -vx build | sed 's/.*/"&"/' | paste -sd ,)
           echo "parts=[$parts]" >> "$GITHUB_OUTPUT"
       # A cache expires after a week, so the trend passes from run to run as artifacts.
       - id: last-week

@@ -1,6 +1,8 @@
 """The schedule of the project's own long tests, and the trend of its measurements."""
 
 import itertools
+import os
+import random
 import subprocess
 import sys
 from pathlib import Path
@@ -13,9 +15,31 @@ def arguments_of(*kinds):
     return {row[0].split(":")[1] for row in ROWS if row[0].split(":")[0] in kinds}
 
 
+def rows_of(schedule):
+    return [row for row in ROWS if schedule in row[1].split(",")]
+
+
 def test_a_night_takes_at_most_six_hours():
-    assert {row[1] for row in ROWS} == {"night", "extended", "week"}
-    assert sum(int(row[2]) for row in ROWS if row[1] == "night") <= 6 * 3600
+    assert {schedule for row in ROWS for schedule in row[1].split(",")} == {"night", "release", "extended", "week"}
+    assert sum(int(row[2]) for row in rows_of("night")) <= 6 * 3600
+
+
+def test_the_checks_of_a_release_take_at_most_three_hours():
+    assert sum(int(row[2]) for row in rows_of("release")) <= 3 * 3600
+
+
+def test_the_list_has_the_last_time_of_this_machine_or_else_that_of_the_table(tmp_path):
+    draw = random.Random(1)
+    measured = {row[0]: draw.randrange(1, 999) for row in draw.sample(ROWS, 40)}
+    results = [f"{part} passed 7 a\n{part} passed {time} b\n{part} failed 0 c\n" for part, time in measured.items()]
+    (tmp_path / "results").write_text("".join(results))
+    calls = {"night": "nightly", "release": "nightly --release", "extended": "nightly --extended", "week": "weekly"}
+    for schedule, call in calls.items():
+        environment = os.environ | {"QUORATE_NIGHTLY": str(tmp_path)}
+        listed = subprocess.check_output(f".ci/{call} --list".split(), cwd=ROOT, env=environment, text=True)
+        for line, (part, _, *seconds) in zip(listed.splitlines(), rows_of(schedule), strict=True):
+            time = f"{seconds[0]} s on two cores" if seconds else "not measured"
+            assert line.split(maxsplit=1) == [part, f"{measured[part]} s on this machine" if part in measured else time]
 
 
 def test_every_suite_system_and_version_has_a_part():
@@ -25,6 +49,7 @@ def test_every_suite_system_and_version_has_a_part():
     assert arguments_of("connect", "containers") | {"manual", "portable"} == files
     systems = {path.name.split("-")[0] for path in ROOT.glob("workloads/systems/*.toml")}
     assert arguments_of("workloads") == systems == arguments_of("systems") - {"other"}
+    assert sorted(workload.split("-")[0] for workload in arguments_of("once")) == sorted(systems)
     versions = subprocess.check_output([sys.executable, ROOT / "tests/track_record.py", "--list"], text=True)
     assert arguments_of("track_record") == set(versions.split())
 
