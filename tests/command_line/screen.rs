@@ -24,7 +24,7 @@ fn each_simulated_answer_of_the_first_pages_fits() {
     let mut count = 0;
     for line in pages.lines().filter(|line| !line.contains("--system")) {
         let Some(rest) = line.trim_start_matches("$ ").strip_prefix("quorate ") else { continue };
-        let call = rest.split('#').next().unwrap().replace("--runs 100", "--runs 2");
+        let call = rest.split(['#', '|']).next().unwrap().replace("--runs 100", "--runs 2");
         match call.split(' ').next().unwrap() {
             "run" => on_screen(&shell, &format!("{call} --seed 1")),
             "explain" | "probe" | "torture" => on_screen(&shell, &call),
