@@ -320,7 +320,7 @@ impl Deployment {
         let condition = |choice: &DatabaseSettings<'_>| {
             Some(self.guarantee(choice, question).ok()?.promise.condition)
         };
-        let now = condition(own)?;
+        let now = condition(own).filter(|now| *now != Condition::Linearizable)?;
         let is_stronger = |choice: &DatabaseSettings<'_>| {
             condition(choice).is_some_and(|then| then != now && then.implies(now))
         };
