@@ -10,7 +10,7 @@ use quorate_runs::campaigns::nightly::has_nights;
 use super::line::{Line, Word};
 
 /// The commands that take the latest run if none is named.
-const OF_A_RUN: [&str; 4] = ["report", "replay", "shrink", "verify"];
+pub(super) const OF_A_RUN: [&str; 4] = ["report", "replay", "shrink", "verify"];
 /// Guessed commands that ask for all runs.
 const LISTS: [&str; 4] = ["list", "ls", "runs", "history"];
 

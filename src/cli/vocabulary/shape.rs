@@ -108,7 +108,8 @@ pub(super) fn roles(line: &mut Line<'_>) {
     });
 }
 
-/// Translates `--rf dc1:3,dc2:3` and `--dcs 2 --rf 3` to three replicas in each of two data centres.
+/// Translates `--rf dc1:3,dc2:3` and `--dcs 2 --rf 3` to three replicas in each of two data centres, and `--dcs 2 --nodes 6`
+/// to three nodes in each.
 pub(super) fn data_centres(line: &mut Line<'_>) {
     line.replace(|_, word| {
         // Cassandra writes `dc1:3`.
@@ -126,17 +127,26 @@ pub(super) fn data_centres(line: &mut Line<'_>) {
         Ok(count) => (1..=count).map(|number| format!("dc{number}")).collect(),
         Err(_) => typed.split(',').map(|name| name.trim().to_owned()).collect(),
     };
-    // Other databases count their members in total, so the number for each data centre would be a guess.
-    let counts_by_region = named(line).is_some_and(|it| it.behaviour.counts_by_region);
-    let each = line.value("rf").unwrap_or("3").parse::<u16>();
-    let (Ok(each), true) =
-        (each, counts_by_region && !names.is_empty() && !line.has(&["n", "nodes"]))
-    else {
-        return;
+    let in_each = |count: u16| {
+        names.iter().map(|name| format!("{name}={count}")).collect::<Vec<_>>().join(",")
     };
-    let factors: Vec<String> = names.iter().map(|name| format!("{name}={each}")).collect();
-    line.words.retain(|word| {
-        word.as_option().is_none_or(|(name, _)| name != "rf" && !DATA_CENTRES.contains(&name))
-    });
-    line.words.push(Word::option("rf", factors.join(",")));
+    let mut shape = Vec::new();
+    if let Some(total) = line.value("nodes") {
+        let total = total.parse::<usize>().ok().filter(|total| total.is_multiple_of(names.len()));
+        let each = total.and_then(|total| u16::try_from(total.checked_div(names.len())?).ok());
+        let Some(each) = each else { return };
+        shape.push(("nodes", in_each(each)));
+    }
+    // Other databases count their replicas in total, so the number for each data centre would be a guess.
+    if named(line).is_some_and(|it| it.behaviour.counts_by_region) {
+        let Ok(each) = line.value("rf").unwrap_or("3").parse() else { return };
+        shape.push(("rf", in_each(each)));
+    }
+    if shape.is_empty() || names.is_empty() || line.has(&["n"]) {
+        return;
+    }
+    let is_replaced =
+        |name: &str| DATA_CENTRES.contains(&name) || shape.iter().any(|(own, _)| *own == name);
+    line.words.retain(|word| word.as_option().is_none_or(|(name, _)| !is_replaced(name)));
+    line.words.extend(shape.into_iter().map(|(name, value)| Word::option(name, value)));
 }

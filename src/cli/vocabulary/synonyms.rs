@@ -1,6 +1,7 @@
 //! Other names for commands and options.
 
 use clap::Command;
+use quorate_harness::support::text::warn_once;
 
 use super::databases;
 use super::line::{Line, Word};
@@ -93,6 +94,12 @@ pub(super) fn of_command<'c>(
             .map(|it| (it, rest[1..].to_vec()))
             .or_else(|| of_command(all, rest));
     }
+    if is_among("systems databases workloads", first)
+        && let [verb, rest @ ..] = rest
+        && is_among("list ls", verb)
+    {
+        return of_command(all, &[std::slice::from_ref(first), rest].concat());
+    }
     // Many runs are a campaign.
     let has_many =
         rest.iter().any(|it| is_among("--runs --seeds", it.split('=').next().unwrap_or(it)));
@@ -172,6 +179,17 @@ pub(super) fn of_options(line: &mut Line<'_>) {
                 let given = share(value?).ok()?;
                 let reads = if name == "reads" { given } else { 1.0 - given };
                 return Some(vec![Word::option("read-fraction", format!("{reads:.4}"))]);
+            }
+            "availability" | "uptime" if line.takes("fail") => {
+                let down = 1.0 - share(value?).ok()?;
+                warn_once(&format!("--{name} {} is taken as that of each node", value?));
+                let down = format!("{down:.9}");
+                let down = down.trim_end_matches('0').trim_end_matches('.');
+                return Some(vec![Word::option("fail", down)]);
+            }
+            _ if line.takes("change") && name.starts_with("change-") => {
+                let setting = name.strip_prefix("change-")?;
+                return Some(vec![Word::option("change", format!("{setting}={}", value?))]);
             }
             "port" if line.takes("listen") => {
                 return Some(vec![Word::option("listen", format!("127.0.0.1:{}", value?))]);

@@ -66,6 +66,11 @@ fn guesses_become_the_command_that_was_meant() {
         ("history nights", "report nights"),
         ("install zk", "systems install zookeeper"),
         ("list databases", "systems"),
+        ("systems list", "systems"),
+        ("workloads ls", "workloads"),
+        ("explain etcd --change-rf 5", "explain etcd --change=rf=5"),
+        ("explain etcd --availability 99.5%", "explain etcd --fail=0.005"),
+        ("explain etcd --uptime 1", "explain etcd --fail=0"),
     ] {
         assert_eq!(translated(&all, guess), meant);
         assert!(parse(&all, &arguments(guess)).is_ok(), "{}", error(&all, guess));
@@ -95,6 +100,25 @@ fn every_setting_of_every_database_is_an_option_in_any_spelling() {
                     );
                 }
             }
+        }
+    }
+}
+
+#[test]
+fn nodes_are_shared_evenly_among_data_centres_or_not_at_all() {
+    let all = help::command();
+    for system in MODELLED_SYSTEMS {
+        for (nodes, centres) in (1..=9).flat_map(|nodes| (0..=4).map(move |count| (nodes, count))) {
+            let guess = format!("explain {} --nodes {nodes} --regions {centres}", system.name);
+            let meant = translated(&all, &guess);
+            if centres == 0 || nodes % centres != 0 {
+                assert_eq!(meant, guess);
+                continue;
+            }
+            let each: Vec<_> =
+                (1..=centres).map(|dc| format!("dc{dc}={}", nodes / centres)).collect();
+            assert!(meant.contains(&format!("--nodes={}", each.join(","))), "{meant}");
+            assert_eq!(meant.contains("--rf"), system.behaviour.counts_by_region, "{meant}");
         }
     }
 }
@@ -159,6 +183,8 @@ fn an_error_leads_to_what_was_meant() {
         ("explain etcd --dcs 2", "--nodes dc1=3,dc2=3"),
         ("compare cassandra --read ONE QUORUM ALL", "separated by commas"),
         ("torture cassandra", "--time-limit 10m"),
+        ("run cassandra --clock-skew 1s", "magnitude"),
+        ("shrink cassandra --rf 5", "give --rf to `quorate run` first"),
         ("nemeses", "partition, crash"),
         ("kafka", "quorate explain kafka"),
     ] {

@@ -9,6 +9,7 @@ use quorate_knowledge::databases::settings::System;
 use tracing::subscriber::{NoSubscriber, with_default};
 
 use super::line::{Line, option_of};
+use super::results::OF_A_RUN;
 use super::{databases, synonyms};
 use crate::cli::{self, Cli};
 
@@ -32,7 +33,7 @@ const COMMANDS: [(&str, &str); 4] = [
 ];
 
 /// Guessed options that have no translation, and what to do instead.
-const OPTIONS: [(&str, &str); 10] = [
+const OPTIONS: [(&str, &str); 11] = [
     (
         "arbiters witnesses learners observers",
         "give the number of all nodes and the role of each special one, as in --nodes 3 --node n3:role=arbiter",
@@ -51,8 +52,12 @@ const OPTIONS: [(&str, &str); 10] = [
     ),
     ("list-faults list-nemeses", FAULTS),
     (
-        "partition partitions crash kill clock-skew pause",
+        "partition partitions crash kill pause",
         "faults are values of --nemesis, as in --nemesis partition,crash",
+    ),
+    (
+        "clock-skew skew max-skew clock-drift magnitude",
+        "--nemesis clock-skew skews clocks by up to 200 ms; for another size, write a workload whose [[nemesis]] has fault = \"clock-skew\" and magnitude = \"500ms\"",
     ),
     ("version", "a version of a database follows its name, as in --system etcd@3.5"),
     (
@@ -249,13 +254,21 @@ fn of_option(all: &Command, [as_typed, line]: [&Line<'_>; 2], typed: &str) -> Ve
     let near: Vec<String> =
         names.filter(|name| is_near(typed, name)).map(|name| format!("--{name}")).collect();
     let near = (!near.is_empty()).then(|| format!("did you mean {}?", list(&near)));
-    let known =
-        in_table(&OPTIONS, typed).or_else(|| {
-            let others = elsewhere(all, line, typed)?;
-            Some(with_other_command(all, as_typed).map_or(others, |meant| {
+    let known = in_table(&OPTIONS, typed).or_else(|| {
+        let others = elsewhere(all, line, typed)?;
+        let name = line.name();
+        let run = all.find_subcommand("run");
+        if OF_A_RUN.contains(&name) && run.is_some_and(|run| option_of(run, typed).is_some()) {
+            return Some(format!(
+                "give --{typed} to `quorate run` first; `quorate {name}` then takes the latest run"
+            ));
+        }
+        Some(
+            with_other_command(all, as_typed).map_or(others, |meant| {
                 format!("`quorate {}` has no --{typed}; {meant}", line.name())
-            }))
-        });
+            }),
+        )
+    });
     match (known, near) {
         (None, None) => {
             described_as(line, typed).chain(settings(line)).chain([usual(line)]).collect()
