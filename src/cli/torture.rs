@@ -706,7 +706,7 @@ fn far(plan: &Plan, tally: &Tally, before: u64, elapsed: Duration) -> String {
     let failed = tally.groups.iter().filter(|group| group.is_failure).count();
     let plateau = if tally.is_plateau() { ", no new coverage" } else { "" };
     format!(
-        "{}{of} runs, {rate:.0} per second, {} of failure, {} covered{plateau}",
+        "{}{of} runs, {rate:.0} per second, {} of failure, {} behaviours covered{plateau}",
         tally.trials,
         counted(failed as u64, "kind"),
         tally.covered

@@ -360,7 +360,7 @@ fn runs_with_sets_report_elements_instead_of_registers() {
           process 7      |- C add of 2 ----------|
           process 8        |- D read of {2} -|
 
-          Consider only 1 and 2.
+          Consider only 1 and 2, and leave all other elements out of the results.
           Let A be process 4's read of {1}, from 0.000 ms to 2.466 ms,
           and B be process 6's add of 1, from 0.000 ms to 1.081 ms,
           and C be process 7's add of 2, from 0.000 ms to 2.375 ms,

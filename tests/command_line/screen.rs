@@ -36,6 +36,16 @@ fn each_simulated_answer_of_the_first_pages_fits() {
 }
 
 #[test]
+fn a_violation_names_a_setting_that_is_not_modelled_and_might_have_prevented_it() {
+    let shell = Shell::new();
+    let run = "run redis --min-replicas-to-write 1 --read any --ops 500 --nemesis partition";
+    for seed in 1..=3 {
+        let called = shell.short(&format!("{run} --seed {seed}")).ends(1);
+        assert!(called.flat().contains("min-replicas-to-write=1 is not modelled"), "{called:?}");
+    }
+}
+
+#[test]
 fn a_short_answer_keeps_its_headline_its_kinds_of_caveats_and_its_next_command() {
     let shell = Shell::new();
     for cluster in clusters().iter().map(|cluster| cluster.replace('\'', "")) {

@@ -56,7 +56,9 @@ pub(crate) fn explain_calls(
         listed.extend((more > 0).then(|| format!("{more} more")));
         let last = listed.pop().unwrap_or_default();
         let others = if listed.is_empty() { String::new() } else { listed.join(", ") + " and " };
-        story.push(format!("Consider only {others}{last}."));
+        story.push(format!(
+            "Consider only {others}{last}, and leave all other elements out of the results."
+        ));
     }
     story.extend(if numbers.len() > TOLD_MAX {
         explainer.in_short(*minimal)

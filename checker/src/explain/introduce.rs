@@ -70,6 +70,10 @@ pub(super) fn span<O>(operation: &Call<O>) -> String {
         _ if call_time == NO_TIME => format!("from event {call} to event {ret}"),
         (OPEN, _) => format!("called at {} and never returned", Millis(call_time)),
         (_, NO_TIME) => format!("from {}", Millis(call_time)),
+        // A script may count in a coarser unit, so that whole operations fit into one microsecond.
+        (_, ret) if ret != call_time && ret / 1000 == call_time / 1000 => {
+            format!("from time {call_time} to time {ret}")
+        }
         (_, ret) => format!("from {} to {}", Millis(call_time), Millis(ret)),
     }
 }

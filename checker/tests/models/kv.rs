@@ -207,7 +207,7 @@ fn story(ops: &[(&str, &str)]) -> String {
 fn a_lost_append_is_explained_without_the_other_writes() {
     let ops = [("put", "o"), ("put", "p"), ("append", "a"), ("append", "b"), ("get", "pb")];
     expect![[r#"
-        Consider only "a" and "p".
+        Consider only "a" and "p", and leave all other elements out of the results.
         Let A be process 0's put of "p", from event 3 to event 4,
         and B be process 0's append of "a", from event 5 to event 6,
         and C be process 0's get of "p", from event 9 to event 10.
@@ -220,7 +220,7 @@ fn a_lost_append_is_explained_without_the_other_writes() {
 #[test]
 fn a_string_that_nobody_wrote_is_explained_by_its_end() {
     expect![[r#"
-        Consider only "paz".
+        Consider only "paz", and leave all other elements out of the results.
         Let A be process 0's get of "paz", from event 5 to event 6.
         However, no puts and appends explain its end, "z". A contradiction."#]]
     .assert_eq(&story(&[("put", "p"), ("append", "a"), ("get", "paz")]));

@@ -76,7 +76,7 @@ fn a_set_that_loses_an_element() {
            2 ok read [1, 2, 3]"#,
         &expect![[r#"
             stale-read: a read missed a write that had completed before it began
-              Consider only 2.
+              Consider only 2, and leave all other elements out of the results.
               Let A be process 1's add of 2, from event 2 to event 4,
               and B be process 2's read of {}, from event 6 to event 7.
               Every attempt to order them fails:
@@ -189,7 +189,7 @@ fn a_queue_that_loses_an_element() {
            1 ok dequeue "c""#,
         &expect![[r#"
             contradiction: no order of these operations explains what they returned
-              Consider only "b" and "c".
+              Consider only "b" and "c", and leave all other elements out of the results.
               Let A be process 0's enqueue of "b", from event 3 to event 4,
               and B be process 0's enqueue of "c", from event 5 to event 6,
               and C be process 1's dequeue of "c", from event 9 to event 10.
@@ -309,7 +309,7 @@ fn a_queue_that_delivers_a_value_twice() {
            2 ok dequeue 2"#,
         &expect![[r#"
             contradiction: no order of these operations explains what they returned
-              Consider only 2.
+              Consider only 2, and leave all other elements out of the results.
               Let A be process 0's enqueue of 2, from event 3 to event 4,
               and B be process 1's dequeue of 2, from event 5 to event 7,
               and C be process 2's dequeue of 2, from event 6 to event 8.
@@ -350,7 +350,7 @@ fn a_list_that_is_read_in_two_orders() {
            3 ok read [1, 2, 3]"#,
         &expect![[r#"
             contradiction: no order of these operations explains what they returned
-              Consider only 1 and 2.
+              Consider only 1 and 2, and leave all other elements out of the results.
               Let A be process 0's append of 1, from event 1 to event 4,
               and B be process 1's append of 2, from event 2 to event 5,
               and C be process 3's read of [2, 1], from event 6 to event 7,

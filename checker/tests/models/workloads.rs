@@ -185,7 +185,7 @@ fn an_identifier_that_is_generated_twice() {
         &generated("4"),
         &expect![[r#"
             duplicate-id: an identifier was generated twice
-              Consider only 4.
+              Consider only 4, and leave all other elements out of the results.
               Let A be process 1's generate of 4, from event 2 to event 4,
               and B be process 0's generate of 4, from event 5 to event 6.
               Every attempt to order them fails:
@@ -241,16 +241,16 @@ fn a_key_that_decreases() {
         Object::Monotonic,
         &read(r#"{"a":null,"b":2}"#),
         &expect![[r#"
-        contradiction: no order of these operations explains what they returned
-          Consider only {"a": null} and {"a": 1}.
-          Let A be process 0's inc to {"a": 1}, from event 1 to event 2,
-          and B be process 0's read of {"a": null}, from event 3 to event 4.
-          Every attempt to order them fails:
-            after A: B is due, but "a" is already 1;
-          So no order explains these results. A contradiction.
+            contradiction: no order of these operations explains what they returned
+              Consider only {"a": null} and {"a": 1}, and leave all other elements out of the results.
+              Let A be process 0's inc to {"a": 1}, from event 1 to event 2,
+              and B be process 0's read of {"a": null}, from event 3 to event 4.
+              Every attempt to order them fails:
+                after A: B is due, but "a" is already 1;
+              So no order explains these results. A contradiction.
 
-        process 0  |- A inc to {"a": 1} -| |- B read of {"a": null} -|
-    "#]],
+            process 0  |- A inc to {"a": 1} -| |- B read of {"a": null} -|
+        "#]],
     );
     let is_tested = |found| recorded(Object::Monotonic, &read(found)).caveat.is_none();
     assert_eq!([r#"{"a":1}"#, r#"{"b":1}"#].map(is_tested), [true, false]);

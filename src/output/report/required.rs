@@ -18,6 +18,14 @@ const WORKING: &str = "reads and writes work";
 /// A reason says by itself what the writes do not survive.
 const DURABLE: &str = "acknowledged writes survive";
 
+/// The requirement to survive the loss of such a zone, and the zone's noun.
+fn zone(domain: Domain) -> (Requirement, &'static str) {
+    match domain {
+        Domain::Region => (Requirement::DataCentre, "data centre"),
+        _ => (Requirement::Rack, domain.name()),
+    }
+}
+
 impl Required {
     pub fn of(requirements: &Requirements) -> Self {
         let condition = requirements.model().and_then(|model| match model {
@@ -29,18 +37,19 @@ impl Required {
             all.add(Requirement::Consistency, model.to_string());
         }
         if requirements.durability {
-            all.add(Requirement::Durability, format!("{DURABLE} failovers and the loss of a disk"));
+            let zones =
+                requirements.zones.iter().map(|domain| format!(" or a {}", zone(*domain).1));
+            let zones: String = zones.collect();
+            let words = format!("{DURABLE} failovers and the loss of a disk{zones}");
+            all.add(Requirement::Durability, words);
         }
         if requirements.failures > 0 {
             let nodes = counted(requirements.failures.into(), "failed node");
             all.add(Requirement::Failures, format!("reads and writes survive {nodes}"));
         }
         for domain in &requirements.zones {
-            let (kind, zone) = match domain {
-                Domain::Region => (Requirement::DataCentre, "data centre"),
-                _ => (Requirement::Rack, domain.name()),
-            };
-            all.add(kind, format!("the loss of a {zone} is survived"));
+            let (kind, zone) = zone(*domain);
+            all.add(kind, format!("reads and writes survive the loss of a {zone}"));
         }
         all
     }

@@ -11,6 +11,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::{counted, plural, sentence};
+use quorate_harness::uses::{Bearing, Method};
 use quorate_harness::world::{Traffic, WorldKind};
 use quorate_knowledge::explain::Requirements;
 use quorate_knowledge::workloads::{
@@ -145,7 +146,11 @@ impl RunReport<'_> {
         self.errors(&mut facts);
         self.servers(&mut facts);
         if self.is_violated() {
-            facts.sentences(qualifies, NOT_TESTED, &caveats.not_tested);
+            // A setting that the simulator lacks might have prevented the violation.
+            let (omissions, rest): (Vec<String>, _) =
+                caveats.not_tested.iter().cloned().partition(|text| self.may_prevent(text));
+            facts.sentences(Rank::Weakens, NOT_TESTED, &omissions);
+            facts.sentences(qualifies, NOT_TESTED, &rest);
         }
         facts.sentences(qualifies, ASSUMES, &caveats.assumes);
         self.models(&mut facts);
@@ -156,6 +161,14 @@ impl RunReport<'_> {
         }
         facts.warn(&caveats.warnings);
         Answer::new(result.headline.clone(), facts)
+    }
+
+    /// Whether a caveat names something that is not modelled, and that changes which operations succeed or what they return.
+    fn may_prevent(&self, caveat: &str) -> bool {
+        self.workload.omissions(Method::Simulation).iter().any(|omission| {
+            matches!(omission.bearing, Bearing::Safety | Bearing::Availability)
+                && omission.to_string() == caveat
+        })
     }
 
     fn is_violated(&self) -> bool {

@@ -143,6 +143,13 @@ impl Reach {
         let sum = |count: fn(&Self) -> u64| all.iter().map(count).sum::<u64>();
         // Inconclusive runs can show anomalies, too.
         let (mut text, total) = (String::new(), sum(|runs| runs.conclusive + runs.inconclusive));
+        if let runs @ 1.. = sum(|runs| runs.inconclusive) {
+            text += &format!(
+                "; {} {} inconclusive",
+                counted(runs, "more run"),
+                plural(runs, "was", "were")
+            );
+        }
         match (sum(|runs| runs.with_losses), sum(|runs| runs.with_anomalies)) {
             (0, 0) => {}
             (0, runs) => {
@@ -153,13 +160,6 @@ impl Reach {
                     "; {runs} of all {total} lost acknowledged writes, which the settings allow"
                 );
             }
-        }
-        if let runs @ 1.. = sum(|runs| runs.inconclusive) {
-            text += &format!(
-                "; {} {} inconclusive",
-                counted(runs, "more run"),
-                plural(runs, "was", "were")
-            );
         }
         if let starts @ 1.. = sum(|runs| runs.failed_starts) {
             text += &format!("; the cluster failed to start {}", counted(starts, "time"));
