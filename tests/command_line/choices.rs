@@ -128,55 +128,6 @@ fn no_answer_is_beaten_and_both_commands_agree_whatever_the_seed() {
     assert!(recommended > 0 && (count < 100 || 2 * ties < recommended));
 }
 
-/// Each vendor documents majorities: `QUORUM`, `min.insync.replicas`, `w: "majority"` and `quorum`.
-#[test]
-fn larger_clusters_get_majorities_and_a_reason_where_the_default_loses() {
-    let shell = Shell::new();
-    let sizes = if std::env::var_os("QUORATE_SAMPLE").is_some() { &[5][..] } else { &[5, 7] };
-    for replicas in sizes {
-        let majority = replicas / 2 + 1;
-        for (system, advice, default) in [
-            ("cassandra", "SERIAL/SERIAL".to_owned(), "QUORUM/QUORUM"),
-            ("kafka", format!("acks=all min.insync.replicas={majority}"), "acks=all"),
-            (
-                "mongodb",
-                "readConcern=linearizable w=majority".to_owned(),
-                "readConcern=local w=majority",
-            ),
-            ("riak", format!("r=quorum w=quorum pr={majority} pw={majority}"), "r=quorum w=quorum"),
-        ] {
-            let answer = json(&shell, &format!("recommend {system} --rf {replicas}")).unwrap();
-            let first = &answer["settings"][0];
-            assert_eq!((&first["settings"], &first["copies"]), (&advice.into(), &majority.into()));
-            let reason = format!("{default} is not recommended. With it, ");
-            let says =
-                |fact: &Value| fact["text"].as_str().is_some_and(|it| it.starts_with(&reason));
-            assert!(rows(&answer, "facts").iter().any(says), "{answer:#}");
-        }
-    }
-}
-
-#[test]
-fn an_unknown_earns_rounds_and_is_inconclusive_if_it_stays() {
-    let shell = Shell::new();
-    let cluster = "cassandra --rf 3 --consistency eventual --keys 100k";
-    for command in [
-        format!("recommend {cluster} --read ONE --write QUORUM"),
-        format!("explain {} --read ONE --write QUORUM", cluster.replace(" --keys 100k", "")),
-        format!("compare {cluster} --read ONE,QUORUM --write QUORUM --nemesis healthy"),
-    ] {
-        // One round has too few reads for either limit.
-        let limit = if command.starts_with("explain") { "0.6%" } else { "0.2%" };
-        let text = shell.short(&format!("{command} --rounds 1 --max-stale {limit}")).ends(0).out;
-        assert!(text.contains("ONE/QUORUM"), "{text}");
-        if !command.starts_with("explain") {
-            assert!(text.starts_with("✓ Recommended: ONE/QUORUM"), "{text}");
-            let text = shell.short(&format!("{command} --rounds 1 --max-stale 0.001%")).ends(2).out;
-            assert!(text.contains("ONE/QUORUM may meet") && text.contains("--rounds 10"), "{text}");
-        }
-    }
-}
-
 #[test]
 fn none_seen_differs_from_impossible_and_inversions_are_not_stale() {
     let shell = Shell::new();
@@ -227,6 +178,71 @@ fn a_picture_has_each_zone_and_its_conditions() {
             ["near<", "next<", "far<", "round trips of 16 to 92 ms", "50 % reads", "quorate 0."]
         {
             assert!(picture.contains(part), "{rows}: no {part}");
+        }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn an_unknown_earns_rounds_and_is_inconclusive_if_it_stays() {
+        let shell = Shell::new();
+        let cluster = "cassandra --rf 3 --consistency eventual --keys 100k";
+        for command in [
+            format!("recommend {cluster} --read ONE --write QUORUM"),
+            format!("explain {} --read ONE --write QUORUM", cluster.replace(" --keys 100k", "")),
+            format!("compare {cluster} --read ONE,QUORUM --write QUORUM --nemesis healthy"),
+        ] {
+            // One round has too few reads for either limit.
+            let limit = if command.starts_with("explain") { "0.6%" } else { "0.2%" };
+            let text =
+                shell.short(&format!("{command} --rounds 1 --max-stale {limit}")).ends(0).out;
+            assert!(text.contains("ONE/QUORUM"), "{text}");
+            if !command.starts_with("explain") {
+                assert!(text.starts_with("✓ Recommended: ONE/QUORUM"), "{text}");
+                let text =
+                    shell.short(&format!("{command} --rounds 1 --max-stale 0.001%")).ends(2).out;
+                assert!(
+                    text.contains("ONE/QUORUM may meet") && text.contains("--rounds 10"),
+                    "{text}"
+                );
+            }
+        }
+    }
+
+    /// Each vendor documents majorities: `QUORUM`, `min.insync.replicas`, `w: "majority"` and `quorum`.
+    #[test]
+    fn larger_clusters_get_majorities_and_a_reason_where_the_default_loses() {
+        let shell = Shell::new();
+        let sizes = if std::env::var_os("QUORATE_SAMPLE").is_some() { &[5][..] } else { &[5, 7] };
+        for replicas in sizes {
+            let majority = replicas / 2 + 1;
+            for (system, advice, default) in [
+                ("cassandra", "SERIAL/SERIAL".to_owned(), "QUORUM/QUORUM"),
+                ("kafka", format!("acks=all min.insync.replicas={majority}"), "acks=all"),
+                (
+                    "mongodb",
+                    "readConcern=linearizable w=majority".to_owned(),
+                    "readConcern=local w=majority",
+                ),
+                (
+                    "riak",
+                    format!("r=quorum w=quorum pr={majority} pw={majority}"),
+                    "r=quorum w=quorum",
+                ),
+            ] {
+                let answer = json(&shell, &format!("recommend {system} --rf {replicas}")).unwrap();
+                let first = &answer["settings"][0];
+                assert_eq!(
+                    (&first["settings"], &first["copies"]),
+                    (&advice.into(), &majority.into())
+                );
+                let reason = format!("{default} is not recommended. With it, ");
+                let says =
+                    |fact: &Value| fact["text"].as_str().is_some_and(|it| it.starts_with(&reason));
+                assert!(rows(&answer, "facts").iter().any(says), "{answer:#}");
+            }
         }
     }
 }

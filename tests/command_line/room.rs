@@ -111,15 +111,6 @@ fn only_a_large_load_is_refused_if_the_room_is_unknown() {
 }
 
 #[test]
-fn a_store_that_may_evict_and_hides_its_room_only_gets_a_tiny_load() {
-    let cluster = Cluster::denying(&["INFO"], "");
-    let text = said(&cluster.quorate("compare w.toml --preload 2k --value-size 1k").ends(254));
-    assert!(text.contains("+info") && text.contains("may evict any key"), "{text}");
-    assert!(!cluster.has_written());
-    cluster.quorate("run w.toml --duration 1s --record-only").ends(0);
-}
-
-#[test]
 fn a_load_stops_at_an_eviction_or_before_the_room_runs_out() {
     let roomy = memory(64 * MIB, 0, 7);
     let loads = [
@@ -161,19 +152,32 @@ fn an_eviction_at_the_last_write_is_seen_before_the_verdict() {
     assert!(said(&cluster.quorate(line).ends(254)).contains("has evicted 1 key"));
 }
 
-#[test]
-fn one_option_lets_a_load_into_a_cache_that_is_always_full() {
-    for command in ["run w.toml --duration 1s --record-only", COMMANDS[2], COMMANDS[5]] {
-        let cluster = Cluster::with(&memory(MIB, MIB, 5));
-        cluster.redis.set_memory_after(4, &memory(MIB, MIB, 50));
-        let called = cluster.quorate(&format!("{command} --allow-full"));
-        // On a busy machine, so short a comparison may be inconclusive.
-        assert!(matches!(called.code, Some(0 | 2)), "{called:?}");
-        assert!(called.err.contains("evicts keys"), "{command}: {}", called.err);
-        assert!(cluster.has_written() && cluster.redis.is_empty(), "{command}");
+mod slow {
+    use super::*;
+
+    #[test]
+    fn one_option_lets_a_load_into_a_cache_that_is_always_full() {
+        for command in ["run w.toml --duration 1s --record-only", COMMANDS[2], COMMANDS[5]] {
+            let cluster = Cluster::with(&memory(MIB, MIB, 5));
+            cluster.redis.set_memory_after(4, &memory(MIB, MIB, 50));
+            let called = cluster.quorate(&format!("{command} --allow-full"));
+            // On a busy machine, so short a comparison may be inconclusive.
+            assert!(matches!(called.code, Some(0 | 2)), "{called:?}");
+            assert!(called.err.contains("evicts keys"), "{command}: {}", called.err);
+            assert!(cluster.has_written() && cluster.redis.is_empty(), "{command}");
+        }
+        for command in ["run", "torture --runs 1", "compare", "probe", "recommend -n 3"] {
+            let text = said(&Shell::new().quorate(&format!("{command} --allow-full")).ends(254));
+            assert!(text.contains("applies to a cluster that already runs"), "{command}: {text}");
+        }
     }
-    for command in ["run", "torture --runs 1", "compare", "probe", "recommend -n 3"] {
-        let text = said(&Shell::new().quorate(&format!("{command} --allow-full")).ends(254));
-        assert!(text.contains("applies to a cluster that already runs"), "{command}: {text}");
+
+    #[test]
+    fn a_store_that_may_evict_and_hides_its_room_only_gets_a_tiny_load() {
+        let cluster = Cluster::denying(&["INFO"], "");
+        let text = said(&cluster.quorate("compare w.toml --preload 2k --value-size 1k").ends(254));
+        assert!(text.contains("+info") && text.contains("may evict any key"), "{text}");
+        assert!(!cluster.has_written());
+        cluster.quorate("run w.toml --duration 1s --record-only").ends(0);
     }
 }

@@ -26,62 +26,6 @@ fn raft(flaw: &str, lines: &str) -> Shell {
 }
 
 #[test]
-fn only_the_restart_of_an_audit_shows_damage_on_the_disk_of_one_follower() {
-    if !is_possible() {
-        return;
-    }
-    for (flaw, audit, code) in [
-        ("hollow-snapshot", "restart", 1),
-        ("hollow-snapshot", "compare", 0),
-        ("none", "restart", 0),
-    ] {
-        until_shown(|| {
-            let shell = raft(flaw, &format!("time_limit = '4s'\naudit = '{audit}'\n{LAG}"));
-            let called = shell.quorate("run w.toml --seed 1");
-            assert!(flaw != "none" || matches!(called.code, Some(0 | 2)), "{called:#?}");
-            let has_restarted = called.out.contains("all nodes were killed and restarted");
-            or_miss(
-                called.code == Some(code) && has_restarted == (audit == "restart"),
-                format!("{called:#?}"),
-            )
-        });
-    }
-}
-
-#[test]
-fn a_night_counts_the_episodes_that_the_night_before_has_confirmed() {
-    if !is_possible() {
-        return;
-    }
-    let names = |night: &Value, list: &str| -> BTreeSet<String> {
-        let activities = night["episodes"].as_array().unwrap().iter();
-        activities
-            .flat_map(|it| {
-                it[list]
-                    .as_array()
-                    .unwrap()
-                    .iter()
-                    .map(move |name| format!("{} {name}", it["activity"]))
-            })
-            .collect()
-    };
-    until_shown(|| {
-        let shell = copy_of("tests/live/flawed");
-        let [first, second] = [4, 2].map(|seed| {
-            let called = shell.quorate(&format!(
-                "torture raft.toml --runs 1 --seed {seed} --duration 5s --archive nights --json"
-            ));
-            assert!(matches!(called.code, Some(0 | 2)), "{called:#?}");
-            called.json()
-        });
-        let (old, new) = (names(&first, "confirmed"), names(&second, "confirmed"));
-        assert_eq!(names(&second, "confirmed_earlier"), &old - &new);
-        assert_eq!(names(&second, "remaining"), &names(&first, "remaining") - &new);
-        or_miss(!old.is_empty(), &first)
-    });
-}
-
-#[test]
 fn an_audit_says_what_it_did_and_what_it_could_not_do() {
     if !is_possible() {
         return;
@@ -151,5 +95,61 @@ mod slow {
         let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("no run with random faults has ended"), "{called:#?}");
         assert!(text.contains("did not end in time: torture/runs/2"), "{called:#?}");
+    }
+
+    #[test]
+    fn a_night_counts_the_episodes_that_the_night_before_has_confirmed() {
+        if !is_possible() {
+            return;
+        }
+        let names = |night: &Value, list: &str| -> BTreeSet<String> {
+            let activities = night["episodes"].as_array().unwrap().iter();
+            activities
+                .flat_map(|it| {
+                    it[list]
+                        .as_array()
+                        .unwrap()
+                        .iter()
+                        .map(move |name| format!("{} {name}", it["activity"]))
+                })
+                .collect()
+        };
+        until_shown(|| {
+            let shell = copy_of("tests/live/flawed");
+            let [first, second] = [4, 2].map(|seed| {
+                let called = shell.quorate(&format!(
+                    "torture raft.toml --runs 1 --seed {seed} --duration 5s --archive nights --json"
+                ));
+                assert!(matches!(called.code, Some(0 | 2)), "{called:#?}");
+                called.json()
+            });
+            let (old, new) = (names(&first, "confirmed"), names(&second, "confirmed"));
+            assert_eq!(names(&second, "confirmed_earlier"), &old - &new);
+            assert_eq!(names(&second, "remaining"), &names(&first, "remaining") - &new);
+            or_miss(!old.is_empty(), &first)
+        });
+    }
+
+    #[test]
+    fn only_the_restart_of_an_audit_shows_damage_on_the_disk_of_one_follower() {
+        if !is_possible() {
+            return;
+        }
+        for (flaw, audit, code) in [
+            ("hollow-snapshot", "restart", 1),
+            ("hollow-snapshot", "compare", 0),
+            ("none", "restart", 0),
+        ] {
+            until_shown(|| {
+                let shell = raft(flaw, &format!("time_limit = '4s'\naudit = '{audit}'\n{LAG}"));
+                let called = shell.quorate("run w.toml --seed 1");
+                assert!(flaw != "none" || matches!(called.code, Some(0 | 2)), "{called:#?}");
+                let has_restarted = called.out.contains("all nodes were killed and restarted");
+                or_miss(
+                    called.code == Some(code) && has_restarted == (audit == "restart"),
+                    format!("{called:#?}"),
+                )
+            });
+        }
     }
 }

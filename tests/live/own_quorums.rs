@@ -142,23 +142,6 @@ fn settings_of_requests_only_reach_clients_and_share_a_cluster() {
     assert!(!nodes.contains("QUORATE_R=") && clients.contains('2') && clients.contains('3'));
 }
 
-#[test]
-fn the_first_run_of_a_campaign_leaves_a_stale_replica_alone() {
-    if !is_possible() {
-        return;
-    }
-    let shell = copy_of("tests/live/flawed");
-    // A node of this store is only ready with a quorum.
-    let ready = "ready = 'curl -s --noproxy \"*\" -o /dev/null -w %{http_code} \"$QUORATE_ADDRESS/registers/x?r=2&w=2\" | grep 404'\nport =";
-    shell.write("w.toml", read(&shell, "quorum.toml").replace("port =", ready));
-    passes(&shell, "torture w.toml --runs 1 --store correct");
-    shell.write(
-        "w.toml",
-        read(&shell, "w.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec "),
-    );
-    shell.quorate("torture w.toml --runs 1 --shrink-runs 0 --store sloppy").ends(1);
-}
-
 /// Fails a campaign in which one node of this store is isolated, and returns the path of the text to file.
 fn issue_of_a_partition(shell: &Shell, store: &str, options: &str) -> String {
     let load = "[clients]\nrate = 60\ncount = 15\nkeys = 2\nmix = { read = 4, write = 1 }\ntimeout = '3s'\ntime_limit = '6s'\n";
@@ -330,5 +313,22 @@ mod slow {
             told[3].parse::<u32>().unwrap()
         });
         assert!(needed[0] < needed[1] && needed[1] < needed[2], "{needed:?}");
+    }
+
+    #[test]
+    fn the_first_run_of_a_campaign_leaves_a_stale_replica_alone() {
+        if !is_possible() {
+            return;
+        }
+        let shell = copy_of("tests/live/flawed");
+        // A node of this store is only ready with a quorum.
+        let ready = "ready = 'curl -s --noproxy \"*\" -o /dev/null -w %{http_code} \"$QUORATE_ADDRESS/registers/x?r=2&w=2\" | grep 404'\nport =";
+        shell.write("w.toml", read(&shell, "quorum.toml").replace("port =", ready));
+        passes(&shell, "torture w.toml --runs 1 --store correct");
+        shell.write(
+            "w.toml",
+            read(&shell, "w.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec "),
+        );
+        shell.quorate("torture w.toml --runs 1 --shrink-runs 0 --store sloppy").ends(1);
     }
 }

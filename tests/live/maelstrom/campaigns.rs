@@ -84,33 +84,6 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)
 "#;
 
-#[test]
-fn runs_that_an_accepted_crash_has_ended_are_no_passes() {
-    if !has_python() {
-        return;
-    }
-    let (shell, night) = (
-        prepared(" --bug garbage\""),
-        "torture w.toml --runs 1 --shrink-runs 0 --archive nights --json",
-    );
-    let result = shell.quorate(night).ends(1).json();
-    shell.write(
-        "known.toml",
-        format!("[[known]]\nid = {}\nreason = \"r\"", result["findings"][0]["id"]),
-    );
-    let result = shell.quorate(&format!("{night} --known known.toml")).ends(2).json();
-    assert_eq!(result["findings"][0]["status"], "known", "{result:#}");
-    // A simulated cluster of the same name cannot show that the program is fixed.
-    shell.write("w.toml", "[cluster]");
-    assert!(
-        shell
-            .quorate("regress nights --against w.toml")
-            .ends(254)
-            .err
-            .contains("the same kind of nodes")
-    );
-}
-
 mod slow {
     use super::*;
 
@@ -194,5 +167,32 @@ mod slow {
             summary.map(|summary| summary["workloads"][0]["software"].clone()).collect();
         assert!(software[0] == software[4] && software[0] != software[1], "{software:?}");
         shell.quorate("check nights/findings/w.unwritten-value/history.jsonl").ends(1);
+    }
+
+    #[test]
+    fn runs_that_an_accepted_crash_has_ended_are_no_passes() {
+        if !has_python() {
+            return;
+        }
+        let (shell, night) = (
+            prepared(" --bug garbage\""),
+            "torture w.toml --runs 1 --shrink-runs 0 --archive nights --json",
+        );
+        let result = shell.quorate(night).ends(1).json();
+        shell.write(
+            "known.toml",
+            format!("[[known]]\nid = {}\nreason = \"r\"", result["findings"][0]["id"]),
+        );
+        let result = shell.quorate(&format!("{night} --known known.toml")).ends(2).json();
+        assert_eq!(result["findings"][0]["status"], "known", "{result:#}");
+        // A simulated cluster of the same name cannot show that the program is fixed.
+        shell.write("w.toml", "[cluster]");
+        assert!(
+            shell
+                .quorate("regress nights --against w.toml")
+                .ends(254)
+                .err
+                .contains("the same kind of nodes")
+        );
     }
 }
