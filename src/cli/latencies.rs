@@ -44,6 +44,13 @@ pub(super) fn apply(
             zone.name
         );
     }
+    if data_centres.len() > 1 && !measured.has_names() {
+        warn_once(&format!(
+            "--latencies {} also applies within each data centre, so local levels are no faster; a file with the columns \
+             from,to,rtt_ms can give each pair of data centres its own time",
+            path.display()
+        ));
+    }
     // The table may be about data centres instead of nodes.
     let names: Vec<String> = (0..workload.node_names.len()).map(data_centre).collect();
     let links = measured.links(&names).map_err(Error::msg).with_context(in_file)?;

@@ -337,10 +337,12 @@ fn as_text(workload: &RunSpec, seed: Option<Seed>, shrunk: &Shrunk, saved: &Save
 /// The size of a run as text.
 fn sized(size: Size) -> String {
     let Size { ops, faults, steps, nodes } = size;
+    // A script has no partitions, but each message that they have dropped.
+    let kind =
+        if faults == 1 { "lost message or other fault" } else { "lost messages or other faults" };
     format!(
-        "{}, {}, {} on {}",
+        "{}, {faults} {kind}, {} on {}",
         counted(ops as u64, "operation"),
-        counted(faults as u64, "fault"),
         counted(steps as u64, "step"),
         counted(u64::from(nodes), "node")
     )

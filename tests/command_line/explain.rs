@@ -376,7 +376,7 @@ fn a_database_is_explained_in_its_own_terms() {
 
             reads survive                 2 failed nodes
             writes survive                2 failed nodes
-            acknowledged writes survive   no lost disk
+            acknowledged writes survive   0 lost disks
 
             warning      A failover can lose acknowledged writes.
                          Losing one disk can lose acknowledged writes.

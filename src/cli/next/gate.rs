@@ -88,7 +88,7 @@ pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) 
     if unlimited.to_string() != line.to_string() {
         return Next::checked(
             "This shows the best settings without the limits on latency and stale reads",
-            &unlimited,
+            &unlimited.without(&["percentile"]),
         );
     }
     let mut gate = line

@@ -205,6 +205,11 @@ pub(super) fn of_options(line: &mut Line<'_>) {
         let option = if option == "rf" && !databases::is_named(line) { "n" } else { option };
         Some(vec![word.renamed(option)])
     });
+    line.replace(|_, word| {
+        let (_, value) = word.as_option().filter(|(name, _)| *name == "change")?;
+        let changes = separate_changes(value?)?;
+        Some(changes.into_iter().map(|change| Word::option("change", change)).collect())
+    });
     // A campaign needs an end, so a duration that stands alone can only be that of the whole campaign.
     if line.name() == "torture" && !line.has(&["runs", "time-limit", "time", "dry-run"]) {
         line.replace(|_, word| {
@@ -213,4 +218,13 @@ pub(super) fn of_options(line: &mut Line<'_>) {
                 .map(|_| vec![word.renamed("time-limit")])
         });
     }
+}
+
+/// The changes in `read=ALL,write=ONE`. After `rf`, a comma separates data centres instead.
+fn separate_changes(text: &str) -> Option<Vec<&str>> {
+    let changes: Vec<&str> = text.split(',').collect();
+    let is_setting = |change: &&str| {
+        change.split_once('=').is_some_and(|(name, value)| name != "rf" && !value.contains('='))
+    };
+    (changes.len() > 1 && changes.iter().all(is_setting)).then_some(changes)
 }

@@ -70,6 +70,11 @@ fn guesses_become_the_command_that_was_meant() {
         ("workloads ls", "workloads"),
         ("explain etcd --change-rf 5", "explain etcd --change=rf=5"),
         ("explain etcd --availability 99.5%", "explain etcd --fail=0.005"),
+        (
+            "explain cassandra --change read=ALL,write=ONE",
+            "explain cassandra --change=read=ALL --change=write=ONE",
+        ),
+        ("explain cassandra --change=rf=us=3,eu=3", "explain cassandra --change=rf=us=3,eu=3"),
         ("explain etcd --uptime 1", "explain etcd --fail=0"),
     ] {
         assert_eq!(translated(&all, guess), meant);
@@ -185,6 +190,9 @@ fn an_error_leads_to_what_was_meant() {
         ("torture cassandra", "--time-limit 10m"),
         ("run cassandra --clock-skew 1s", "magnitude"),
         ("shrink cassandra --rf 5", "give --rf to `quorate run` first"),
+        ("shrink . --markdown a.md", "--save FILE"),
+        ("replay . --junit a.xml", "has no --junit"),
+        ("torture etcd --runs 9 --min-availability 99%", "--failures N"),
         ("nemeses", "partition, crash"),
         ("kafka", "quorate explain kafka"),
     ] {

@@ -33,7 +33,11 @@ const COMMANDS: [(&str, &str); 4] = [
 ];
 
 /// Guessed options that have no translation, and what to do instead.
-const OPTIONS: [(&str, &str); 11] = [
+const OPTIONS: [(&str, &str); 12] = [
+    (
+        "min-availability max-errors max-error-rate",
+        "no option limits the share of failed operations; `quorate compare` prints it, and `quorate explain --failures N` requires service while N nodes are down",
+    ),
     (
         "arbiters witnesses learners observers",
         "give the number of all nodes and the role of each special one, as in --nodes 3 --node n3:role=arbiter",
@@ -85,7 +89,12 @@ fn context(error: &Error, kind: ContextKind) -> String {
 }
 
 /// Guessed options that have another answer in one command.
-const OF_A_COMMAND: [(&str, &str, &str); 4] = [
+const OF_A_COMMAND: [(&str, &str, &str); 5] = [
+    (
+        "shrink",
+        "html markdown junit svg csv",
+        "`quorate shrink` prints the script; --save FILE also writes it, with a picture beside it",
+    ),
     (
         "compare",
         "latency rtt delay",
@@ -258,7 +267,10 @@ fn of_option(all: &Command, [as_typed, line]: [&Line<'_>; 2], typed: &str) -> Ve
         let others = elsewhere(all, line, typed)?;
         let name = line.name();
         let run = all.find_subcommand("run");
-        if OF_A_RUN.contains(&name) && run.is_some_and(|run| option_of(run, typed).is_some()) {
+        // A file that `run` writes has nothing of what this command finds afterwards.
+        let is_output = ["html", "markdown", "junit", "svg", "csv"].contains(&typed);
+        let is_of_run = !is_output && run.is_some_and(|run| option_of(run, typed).is_some());
+        if OF_A_RUN.contains(&name) && is_of_run {
             return Some(format!(
                 "give --{typed} to `quorate run` first; `quorate {name}` then takes the latest run"
             ));

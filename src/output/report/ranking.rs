@@ -7,6 +7,10 @@ use quorate_runs::answer::{Facts, Rank};
 use quorate_runs::campaigns::compare::ClientStats;
 use quorate_runs::campaigns::ranking::{self, Entry, Loss};
 
+/// For a reader who has not chosen the requirements that a setting misses.
+pub(super) const OWN_REQUIREMENTS: &str =
+    "To state your own requirements, use --consistency, --failures and --may-lose-writes.";
+
 /// Medians that are nearer to each other than this share stand for all zones.
 const ZONES_ALIKE: f64 = 0.1;
 

@@ -220,8 +220,13 @@ impl RecommendationReport<'_> {
                 .for_each(|remark| facts.entry(Rank::Weakens, "caveat", remark));
             facts.entry(Rank::Background, "source", best.promise.source);
         } else if headline.exit_code() == 1 {
-            for (missed, text) in self.relaxed() {
+            let relaxed = self.relaxed();
+            for (missed, text) in &relaxed {
                 facts.entry(Rank::Decides, "closest", &format!("If you give up {missed}: {text}"));
+            }
+            // The next command can only give up one of them.
+            if relaxed.len() > 1 {
+                facts.entry(Rank::Decides, "note", super::ranking::OWN_REQUIREMENTS);
             }
         }
         facts.entries(Rank::Weakens, "note", &background.notes);

@@ -13,7 +13,7 @@ use quorate_runs::campaigns::compare::{Placed, Point, Scenario};
 use quorate_runs::campaigns::ranking::Loss;
 
 use super::{millis_in_table, percent_in_table, rate};
-use crate::report::ranking::{trade_offs, why_behind, why_first};
+use crate::report::ranking::{OWN_REQUIREMENTS, trade_offs, why_behind, why_first};
 use crate::report::required;
 
 /// The share of errors that a recommendation mentions.
@@ -85,9 +85,7 @@ impl ChoiceReport<'_> {
             "only with",
             &self.further_settings(best.row).unwrap_or_default(),
         );
-        let mut hint =
-            "To state your own requirements, use --consistency, --failures and --may-lose-writes."
-                .to_owned();
+        let mut hint = OWN_REQUIREMENTS.to_owned();
         let row = &plan.rows[best.row];
         if row.answer.is_some() && (row.workload.is_real() || row.workload.database.is_some()) {
             hint += " The command `recommend` also tries the settings that are not compared here.";

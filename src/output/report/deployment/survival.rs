@@ -57,7 +57,7 @@ fn survived(sets: &BlockingSets, tolerance: &Tolerance, node: &str) -> String {
         };
         let zone = format!("lost {}", domain.name());
         text += &match (domain, count as u64) {
-            (Domain::Node, 0) => return format!("no {node}"),
+            (Domain::Node, 0) => return counted(0, node),
             (Domain::Node, count) => counted(count, node),
             (_, 0) => format!(", but no {zone}"),
             (_, count) => format!(", or {}", counted(count, &zone)),
