@@ -256,7 +256,7 @@ mod slow {
         while let Some(path) = open.pop() {
             match fs::read_dir(&path) {
                 Ok(entries) => {
-                    open.extend(entries.map(|entry| entry.expect("it is readable").path()))
+                    open.extend(entries.map(|entry| entry.expect("it is readable").path()));
                 }
                 Err(_) => bytes += fs::metadata(path).expect("it is a file").len(),
             }

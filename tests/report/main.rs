@@ -1,5 +1,8 @@
 //! Reports in a real browser. Screenshots are saved in `target/tmp/report`.
 
+// Clippy allows `use super::*` in tests, but only knows those of the standard harness.
+#![allow(clippy::wildcard_imports)]
+
 #[macro_use]
 extern crate quorate_test_attribute;
 

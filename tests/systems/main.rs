@@ -1,5 +1,8 @@
 //! Real systems: known verdicts, error messages, and cleanup.
 
+// Clippy allows `use super::*` in tests, but only knows those of the standard harness.
+#![allow(clippy::wildcard_imports)]
+
 #[macro_use]
 extern crate quorate_test_attribute;
 
