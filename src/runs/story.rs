@@ -80,7 +80,21 @@ pub fn tell(workload: &RunSpec, seed: Seed, proof: &KeyCertificate, until: Nanos
     }
 }
 
+impl Story {
+    fn with_account(cited: &[Cited<'_>], story: Vec<String>, cause: Vec<String>) -> Self {
+        let bars: Vec<Bar> = cited.iter().map(Cited::bar).collect();
+        let account = Explanation { title: String::new(), story, timeline: timeline(&bars) };
+        Self { account: Some(account), cause }
+    }
+}
+
 impl Cited<'_> {
+    /// What a read did that has missed a newer value.
+    fn returned_older(&self) -> String {
+        self.value
+            .map_or("found no value".to_owned(), |old| format!("returned the older value {old}"))
+    }
+
     fn is(&self, function: Function) -> bool {
         self.op.function() == function && self.op.outcome() == Outcome::Ok
     }
@@ -137,14 +151,8 @@ impl Teller<'_> {
         } else {
             format!("{} later", millis(read.op.call_time - write.op.ret_time))
         };
-        let returned = read
-            .value
-            .map_or("found no value".to_owned(), |old| format!("returned the older value {old}"));
-        let bars: Vec<Bar> = cited.iter().map(Cited::bar).collect();
-        let told = |story, cause| {
-            let account = Explanation { title: String::new(), story, timeline: timeline(&bars) };
-            Story { account: Some(account), cause }
-        };
+        let returned = read.returned_older();
+        let told = |story, cause| Story::with_account(cited, story, cause);
         if write.replicas.is_empty() || read.replicas.is_empty() {
             return Some(told(self.by_coordinators(write, read, [&when, &returned])?, Vec::new()));
         }
@@ -354,7 +362,16 @@ impl Teller<'_> {
         } else {
             Some("Reads do not write back what they return.".to_owned())
         };
-        Some(Story { account: None, cause: [what].into_iter().chain(why).collect() })
+        // Without this order, the timeline would not show that the value is older.
+        let is_older = later.value.is_none()
+            || cited.iter().any(|one| {
+                one.is(Function::Write) && one.value == later.value && one.precedes(first)
+            });
+        if !is_older {
+            return Some(Story { account: None, cause: [what].into_iter().chain(why).collect() });
+        }
+        let story = vec![what, format!("That read {}.", later.returned_older())];
+        Some(Story::with_account(cited, story, why.into_iter().collect()))
     }
 
     /// Whether the first read had the newer value, which no replica of the later read had held when that began.

@@ -156,3 +156,26 @@ fn each_story_is_true_of_the_messages_of_its_run() {
     }
     assert!(["clocks", "disjoint", "version"].iter().all(|kind| kinds.contains(kind)), "{kinds:?}");
 }
+
+#[test]
+fn an_inversion_is_told_with_the_value_that_has_the_lower_version() {
+    let mut told = 0;
+    for seed in 1..=6 {
+        let shell = Shell::new();
+        let call = format!("run new-old-inversion --ops 3000 --seed {seed} --json");
+        let verdict = shell.quorate(&call).json();
+        let mut facts = verdict["facts"].as_array().unwrap().iter();
+        let Some(proof) = facts.find(|fact| fact["kind"] == "proof" && fact["title"] == "") else {
+            continue;
+        };
+        let story = proof["sentences"].to_string();
+        let key = verdict["violations"][0]["key"].as_str().unwrap().parse().unwrap();
+        let all = messages(&shell, seed);
+        let version_of = |before, after| {
+            version(store(&all, key, between(&story, before, after).unwrap()).unwrap())
+        };
+        assert!(version_of("older value ", ".") < version_of("A read found ", ","), "{story}");
+        told += 1;
+    }
+    assert!(told >= 3, "{told}");
+}

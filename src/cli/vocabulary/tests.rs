@@ -191,7 +191,7 @@ fn an_error_leads_to_what_was_meant() {
         ("run cassandra --clock-skew 1s", "magnitude"),
         ("shrink cassandra --rf 5", "give --rf to `quorate run` first"),
         ("shrink . --markdown a.md", "--save FILE"),
-        ("replay . --junit a.xml", "has no --junit"),
+        ("verify . --html a.html", "has no --html"),
         ("torture etcd --runs 9 --min-availability 99%", "--failures N"),
         ("nemeses", "partition, crash"),
         ("kafka", "quorate explain kafka"),
