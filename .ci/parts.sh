@@ -228,7 +228,7 @@ step_manual() {
     retry go -C examples/own-store mod download
     conda_install garage garage
     step_installed
-    install_systems cassandra
+    install_systems cassandra etcd@3.5.23
     prepare_containers
     run_connect tests/connect/test_manual.py --durations 10
 }
