@@ -25,7 +25,7 @@ def test_a_night_takes_at_most_six_hours():
 
 
 def test_the_checks_of_a_release_take_at_most_three_hours():
-    assert sum(int(row[2]) for row in rows_of("release") if row[2:]) <= 3 * 3600
+    assert sum(int(row[2]) for row in rows_of("release")) <= 3 * 3600
 
 
 def test_the_list_has_the_last_time_of_this_machine_or_else_that_of_the_table(tmp_path):
