@@ -76,8 +76,7 @@ def follow(host: Hosts, lines: list[str], *, fits_screen: bool = False) -> None:
         script = f'unset QUORATE_LINES && cd "$0" && PATH="$1:$PATH" && {shortened}'
         called = host.run(["bash", "-c", script, folder, Path(QUORATE).parent], check=False)
         assert called.code == int(expected[1] if expected else 0), (line, called)
-        # A campaign that is cut short lists all that it has not tested.
-        if fits_screen and shortened == line and re.match(r"quorate (run|explain|probe|torture) ", line):
+        if fits_screen and re.match(r"quorate (run|explain|probe|torture) ", line):
             assert len(called.out.splitlines()) <= 30, (line, called)
 
 
