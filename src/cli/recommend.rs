@@ -7,7 +7,7 @@ use clap::Args;
 use quorate_harness::compat::release::Release;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::time::{Nanos, parse_duration};
-use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::cluster::{Dataset, Deployment};
 use quorate_knowledge::guarantee::{Question, RequiredModel};
 use quorate_knowledge::topology::Domain;
 use quorate_output::report::{Background, ComparisonReport, PageHead, RecommendationReport};
@@ -101,6 +101,18 @@ struct Finalists {
 }
 
 impl RecommendArgs {
+    /// By default, settings must be linearizable, and three replicas or more must survive a failed node.
+    fn with_defaults(&self, dataset: &Dataset) -> RequirementArgs {
+        let mut required = self.requirements.clone();
+        let has_spare = dataset.replicas.as_ref().is_some_and(|replicas| replicas.total() > 2);
+        required
+            .safety
+            .consistency
+            .get_or_insert(RequiredModel::Condition(Condition::Linearizable));
+        required.safety.tolerance.failures.get_or_insert(has_spare.into());
+        required
+    }
+
     /// Also returns the name of a simulated workload that it comes from.
     fn question(&self) -> Result<(Deployment, Question, Option<String>)> {
         let sizes = &Sizes { nodes: self.nodes.clone(), ..Sizes::default() };
@@ -229,6 +241,22 @@ impl RecommendArgs {
     }
 }
 
+/// A zone can only be lost if there is another one.
+fn ensure_zones(deployment: &Deployment, lost: &[Domain]) -> Result<()> {
+    match lost.iter().find(|domain| deployment.topology.zones(**domain).names.len() < 2) {
+        Some(Domain::Rack) => bail!("--lose-rack needs several; expected --racks 3 or similar"),
+        Some(_) => bail!("--lose-data-centre needs several; expected --rf dc1=3,dc2=3 or similar"),
+        None => Ok(()),
+    }
+}
+
+/// A note on the settings that the user has given, if any.
+fn fixed_settings(dataset: &Dataset) -> Option<String> {
+    let fixed = dataset.settings.iter().map(|(name, value)| format!("{name}={value}"));
+    let all = fixed.reduce(|all, next| format!("{all}, {next}"))?;
+    Some(format!("The settings that you gave were kept: {all}. Leave one out to let it vary."))
+}
+
 pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     if args.measuring.is_real() {
         return measure_levels(args.clone());
@@ -239,18 +267,10 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     let _limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
     let (deployment, question, workload) = args.question()?;
     let dataset = &deployment.only_dataset().map_err(Error::msg)?;
-    let mut required = args.requirements.clone();
-    required.safety.consistency.get_or_insert(RequiredModel::Condition(Condition::Linearizable));
-    required.safety.tolerance.failures.get_or_insert(
-        dataset.replicas.as_ref().is_some_and(|replicas| replicas.total() > 2).into(),
-    );
+    let required = args.with_defaults(dataset);
     let (theory, requirements) =
         (required.of_theory(), required.all(args.measuring.traffic.reads().unwrap_or(0.5))?);
-    match theory.zones.iter().find(|domain| deployment.topology.zones(**domain).names.len() < 2) {
-        Some(Domain::Rack) => bail!("--lose-rack needs several; expected --racks 3 or similar"),
-        Some(_) => bail!("--lose-data-centre needs several; expected --rf dc1=3,dc2=3 or similar"),
-        None => {}
-    }
+    ensure_zones(&deployment, &theory.zones)?;
     let mut all = candidates_of(&deployment, dataset, &theory, &question).map_err(Error::msg)?;
     let (count, usual) = (all.len(), all.first().cloned());
     // Settings that miss more are no alternatives.
@@ -273,10 +293,6 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         .transpose()
         .map_err(Error::msg)?;
     let is_unmet = ranked.first().is_some_and(|best| !best.missed.is_empty());
-    let fixed = dataset.settings.iter().map(|(name, value)| format!("{name}={value}"));
-    let fixed = fixed.reduce(|all, next| format!("{all}, {next}")).map(|all| {
-        format!("The settings that you gave were kept: {all}. Leave one out to let it vary.")
-    });
     let mut notes = deployment.notes.clone();
     if let Some(choice) = best.and_then(|config| config.choice().ok()) {
         notes.extend(choice.unusual_defaults(&dataset.settings).map(str::to_owned));
@@ -285,7 +301,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     let has_other_causes = question.has_runbook() || theory.zones.contains(&Domain::Rack);
     let unmet = answer.iter().filter(|_| has_other_causes).flat_map(|answer| theory.unmet(answer));
     notes.extend(unmet.map(|unmet| format!("With the nearest settings, {}.", unmet.why)));
-    notes.extend(fixed.filter(|_| is_unmet));
+    notes.extend(fixed_settings(dataset).filter(|_| is_unmet));
     let (benchmark, provenance) = (args.with_load(&plan)?, super::compare::provenance());
     let results = comparison.results(&benchmark);
     let compared = Compared {

@@ -376,6 +376,13 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     night(args, &nights).map_err(|error| nights.with_way_out(error))
 }
 
+fn ensure_room(args: &TortureArgs, plan: &Plan, is_real: bool) -> Result<()> {
+    for workload in &plan.workloads {
+        super::fit::require_room(workload, most_runs(args, plan, workload))?;
+    }
+    if is_real { Ok(()) } else { super::room::ensure_for_jobs(args.jobs()) }
+}
+
 fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     ensure_new_seeds(args, nights)?;
     let mut workloads = Vec::new();
@@ -403,16 +410,11 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         return dry_run(args, &plan);
     }
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
-    for workload in &plan.workloads {
-        super::fit::require_room(workload, most_runs(args, &plan, workload))?;
-    }
-    if real.is_none() {
-        super::room::ensure_for_jobs(args.jobs())?;
-        if args.target.names_faults() {
-            warn_once(
-                "a simulated campaign also draws faults that --nemesis does not name; `quorate run` injects only the named ones",
-            );
-        }
+    ensure_room(args, &plan, real.is_some())?;
+    if real.is_none() && args.target.names_faults() {
+        warn_once(
+            "a simulated campaign also draws faults that --nemesis does not name; `quorate run` injects only the named ones",
+        );
     }
     let calibration =
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;

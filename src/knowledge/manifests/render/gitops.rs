@@ -378,6 +378,18 @@ impl Renderer<'_> {
                 }));
             }
         }
+        Some(Source::Chart(self.release_of_argo(object, application, source, folder)))
+    }
+
+    /// `folder` has the chart, unless that comes from a repository of charts.
+    fn release_of_argo(
+        &self,
+        object: &Tree,
+        application: &Tree,
+        source: &Tree,
+        folder: Option<String>,
+    ) -> Release {
+        let (chart, helm, url) = (source.get("chart"), source.get("helm"), source.get("repoURL"));
         let mut release = Release {
             place: object.clone(),
             chart: owned(&chart),
@@ -411,7 +423,7 @@ impl Renderer<'_> {
             ..Release::default()
         };
         self.add_values_of_argo(&mut release, object, &helm);
-        Some(Source::Chart(release))
+        release
     }
 
     fn add_values_of_argo(&self, release: &mut Release, object: &Tree, helm: &Tree) {
