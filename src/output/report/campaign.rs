@@ -18,6 +18,9 @@ use super::run::cluster;
 use super::text::{counted, subject};
 use crate::view::{Extent, TestCase, facts_text, markdown, suite, terminal};
 
+/// An answer names at most this many activities without an episode. It counts more, and `--details` names them.
+const ACTIVITIES_MAX: usize = 3;
+
 /// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
 pub fn campaign_text(
     workloads: &[RunSpec],
@@ -265,11 +268,7 @@ pub fn episodes_facts(all: &[EpisodeCoverage]) -> Facts {
         if let earlier @ 1.. = sum(|one| one.confirmed_earlier.len()) {
             text += &format!(", {earlier} more in earlier nights");
         }
-        let remaining = sum(|one| one.remaining.len());
-        text += &format!(
-            ", {remaining} remaining. An episode is a fault during a rare activity of a server."
-        );
-        facts.entry(Rank::Weakens, "episodes", &text);
+        text += &format!(", {} remaining", sum(|one| one.remaining.len()));
         let (mut begun, mut untouched) = (Vec::new(), Vec::new());
         for EpisodeCoverage { activity, confirmed, confirmed_earlier, remaining, .. } in activities
         {
@@ -278,12 +277,15 @@ pub fn episodes_facts(all: &[EpisodeCoverage]) -> Facts {
                 count => begun.push(format!("{activity} {count}/{}", count + remaining.len())),
             }
         }
+        let are_named = untouched.len() <= ACTIVITIES_MAX;
+        if !are_named {
+            text += &format!("; {} of {} activities have none", untouched.len(), activities.len());
+        }
+        text += ". An episode is a fault during a rare activity of a server.";
+        facts.entry(Rank::Weakens, "episodes", &text);
         if !untouched.is_empty() {
-            facts.entry(
-                Rank::Weakens,
-                "episodes",
-                &format!("There is none yet of: {}.", untouched.join(", ")),
-            );
+            let text = format!("These activities have none: {}.", untouched.join(", "));
+            facts.entry(Rank::Weakens.only_if(are_named), "episodes", &text);
         }
         facts.entry(Rank::Background, "episodes", &begun.join(", "));
     }

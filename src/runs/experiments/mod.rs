@@ -21,7 +21,7 @@ pub(crate) use self::observed::MeasuredQuorums;
 pub use self::observed::{Failure, Observation, Probed, Property, QuorumSize};
 pub(crate) use self::operator::{Operator, Reply, Request};
 pub use self::plan::Plan;
-pub(crate) use self::plan::strict_quorums;
+pub(crate) use self::plan::{LONGER_FAULTS, strict_quorums};
 pub use disjoint::with_disjoint_quorums;
 
 use quorate_harness::nemesis::FaultKind;
@@ -30,6 +30,9 @@ use quorate_knowledge::workloads::{Experiments, RunSpec};
 
 use self::driver::{Driver, Stop};
 use crate::error::RunError;
+
+/// Why the run of one experiment is inconclusive, if it has reached its time limit.
+pub(crate) const UNFINISHED: &str = "the experiment did not end in time";
 
 /// Gets the name of each experiment when it begins.
 pub(crate) type Watch<'w> = &'w dyn Fn(&str);
@@ -55,8 +58,7 @@ impl Remarks {
             )
         });
         if probed.is_chosen {
-            let unfinished =
-                (!is_complete).then(|| "the experiment did not end in time".to_owned());
+            let unfinished = (!is_complete).then(|| UNFINISHED.to_owned());
             failure = failure.or(unfinished).or(probed.all_gaps().next());
         }
         // The other runs of a campaign do not have these experiments either, and would not mention them.

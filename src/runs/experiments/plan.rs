@@ -18,6 +18,9 @@ use quorate_nodes::live::{LONG_TIMEOUT, can_skew_clocks, missing_for_own_disks};
 use super::catalogue::Experiment;
 use super::observed::{Observation, Probed, Property, QuorumSize};
 
+/// How the limit of every probe begins.
+pub(crate) const LONGER_FAULTS: &str = "what the store does after an operation has waited for";
+
 /// The number of keys in a round of operations. With more nodes than replicas, only some keys are on the nodes that run.
 const KEYS: u32 = 8;
 const KEYS_IF_SPREAD: u32 = 32;
@@ -311,9 +314,7 @@ impl Plan {
     pub(super) fn limits(&self, longest_failure: Nanos) -> Vec<String> {
         let (workload, timeout) = (&self.workload, self.workload.sim.timeout);
         let [waited, lasted] = [timeout, self.retry_time].map(show_duration);
-        let mut all = vec![format!(
-            "what the store does after an operation has waited for {waited}, or a fault has lasted for {lasted}"
-        )];
+        let mut all = vec![format!("{LONGER_FAULTS} {waited}, or a fault has lasted for {lasted}")];
         if workload.client_program().is_some() && (1..timeout / 2).contains(&longest_failure) {
             all.push(format!("later answers, if the client program has a timeout of its own: it reported each failure within {}", show_duration(longest_failure)));
         }

@@ -6,6 +6,7 @@ use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::workloads::{Caveats, Expectation, Experiments, NamedAnomaly, RunSpec};
 
+use crate::experiments::LONGER_FAULTS;
 use crate::judge::{Grounds, Judged};
 use crate::siblings;
 use crate::support::fit::fit;
@@ -14,6 +15,23 @@ use crate::verdict::Tested;
 
 /// The number of error texts that are listed.
 const ERRORS_MAX: usize = 5;
+
+const UNCONFIRMED: &str = "not seen to take effect, and not counted";
+const WITHOUT_EFFECT: &str =
+    "had no effect, since an earlier fault held the same nodes or no node fitted";
+const NO_FAILOVER: &str = "a failover, since no other node was seen to become the leader";
+pub(crate) const NO_LEARNED_STRIKE: &str =
+    "a fault at a learned line of a log. The faults struck at other times";
+const NO_RESTART: &str =
+    "a restart of all nodes. The audit skips it after anything has looked wrong";
+
+/// Whether a line of `not_tested` only says that a run met fewer faults than it could have. Another run can make up for
+/// that. Any other gap may hide a violation in the run that has it.
+pub(crate) fn is_missed_fault(gap: &str) -> bool {
+    [UNCONFIRMED, WITHOUT_EFFECT, NO_FAILOVER, NO_LEARNED_STRIKE, NO_RESTART, LONGER_FAULTS]
+        .iter()
+        .any(|words| gap.contains(words))
+}
 
 pub fn caveats_of_run(
     workload: &RunSpec,
@@ -54,21 +72,17 @@ pub fn caveats_of_run(
     }
     for (kind, count) in &service.unconfirmed {
         let faults = counted(*count, "unconfirmed fault");
-        caveats
-            .not_tested
-            .push(format!("{kind}: {faults}, not seen to take effect, and not counted"));
+        caveats.not_tested.push(format!("{kind}: {faults}, {UNCONFIRMED}"));
     }
     for (kind, count) in &service.void {
         let faults = counted(*count, "fault");
-        caveats.not_tested.push(format!("{kind}: {faults} had no effect, since an earlier fault held the same nodes or no node fitted"));
+        caveats.not_tested.push(format!("{kind}: {faults} {WITHOUT_EFFECT}"));
     }
     caveats.not_tested.extend(workload.real().and_then(|real| Tested::of(real).left_out()));
     let has_kept_its_leader = service.store.has_kept_its_leader
         || service.failovers.is_some_and(|counts| counts.changes == 0);
     if has_kept_its_leader && workload.config.n > 1 && !workload.nemesis.is_empty() {
-        caveats
-            .not_tested
-            .push("a failover, since no other node was seen to become the leader".to_owned());
+        caveats.not_tested.push(NO_FAILOVER.to_owned());
     }
     caveats.not_tested.extend(unchecked(workload, result));
     caveats.not_tested.extend(unaudited(workload, timing, result));
@@ -101,9 +115,7 @@ fn unaudited(workload: &RunSpec, timing: &Timing, result: &Judged) -> Vec<String
         return all;
     }
     if workload.audit_restarts_nodes() && timing.service.store.restart.is_none() {
-        all.push(
-            "a restart of all nodes. The audit skips it after anything has looked wrong".to_owned(),
-        );
+        all.push(NO_RESTART.to_owned());
     }
     let has_silent_node =
         result.final_reads.as_ref().is_some_and(|reads| !reads.silent_nodes.is_empty());

@@ -8,7 +8,7 @@ use quorate_harness::support::wording::{counted, sentence, some_of};
 use quorate_knowledge::workloads::{Caveats, File};
 use quorate_runs::answer::{Answer, Content, FOUND, Facts, NOT_TESTED, Rank};
 use quorate_runs::campaigns::nightly::{Finding, OfWorkload, Regression, Status};
-use quorate_runs::campaigns::torture::Metric;
+use quorate_runs::campaigns::torture::{Metric, is_covered_by_other_runs};
 use quorate_runs::judge::Mark;
 use quorate_runs::story::Story;
 use quorate_runs::support::fit::{fit, fit_line, fit_lines};
@@ -58,7 +58,10 @@ impl NightReport<'_> {
             FOUND,
             &allowed.collect::<Vec<_>>(),
         );
+        let covered: Vec<String> =
+            caveats.not_tested.extract_if(.., |gap| is_covered_by_other_runs(gap)).collect();
         facts.caveats(mark, &caveats);
+        facts.sentences(Rank::Background, NOT_TESTED, &covered);
         let is_gap = |content: &Content| matches!(content, Content::Entry { label, .. } if label == NOT_TESTED);
         facts.append(night.facts.such(&|fact| is_gap(&fact.content)));
         facts.append(night.facts.such(&|fact| !is_head(&fact.content) && !is_gap(&fact.content)));

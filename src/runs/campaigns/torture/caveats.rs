@@ -10,9 +10,23 @@ use quorate_harness::support::wording::counted;
 use quorate_knowledge::workloads::Caveats;
 
 use super::{AssessedRow, Row};
+use crate::verdict::is_missed_fault;
 
 /// The most lines about findings or failures. What was not tested or is assumed is always listed in full.
 const LINES_MAX: usize = 8;
+
+/// How the line about experiments that lacked time begins. Only one run has experiments, so the whole campaign has this gap.
+pub(super) const UNFINISHED_EXPERIMENTS: &str = "these experiments of the probe, for lack of time";
+
+/// Whether a line of a campaign's `not_tested` is about a fault that some runs missed, while at least as many did not. It then
+/// does not weaken the verdict: "in 1 of 5 runs: a failover" is no gap of the five together. A night only stores these lines.
+pub fn is_covered_by_other_runs(line: &str) -> bool {
+    let counts = || -> Option<(u64, u64)> {
+        let (with_gap, rest) = line.strip_prefix("in ")?.split_once(" of ")?;
+        Some((with_gap.parse().ok()?, rest.split_once(" runs: ")?.0.parse().ok()?))
+    };
+    is_missed_fault(line) && counts().is_some_and(|(with_gap, all)| with_gap <= all / 2)
+}
 
 /// The caveats of the runs of one workload. The order in which the runs are added does not matter.
 #[derive(Debug, Clone, Default)]
@@ -78,11 +92,44 @@ impl CaveatsOfRuns {
                 lines.push(match most {
                     LINES_MAX => format!("in {runs} of {} runs{example} {seed}: {line}", self.runs),
                     _ if *runs == self.runs && !has_numbers => (*line).clone(),
+                    _ if line.starts_with(UNFINISHED_EXPERIMENTS) => (*line).clone(),
                     _ => format!("in {runs} of {} runs: {line}", self.runs),
                 });
             }
             if let rest @ 1.. = all.len().saturating_sub(most) {
                 lines.push(format!("and {}", counted(rest as u64, "rarer kind")));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::experiments::LONGER_FAULTS;
+
+    /// The line of a campaign of `all` runs, of which some have left something untested.
+    fn line_of(gap: &str, with_gap: u64, all: u64) -> String {
+        let alike =
+            Alike { runs: with_gap, trial: 0, seed: Seed(1), examples: vec![gap.to_owned()] };
+        let mut of_runs = CaveatsOfRuns { runs: all, ..CaveatsOfRuns::default() };
+        of_runs.lists[2].insert(without_numbers(gap), alike);
+        let mut caveats = Caveats::default();
+        of_runs.add_to(&mut caveats);
+        caveats.not_tested.remove(0)
+    }
+
+    #[test]
+    fn only_a_fault_that_at_most_half_of_the_runs_missed_is_covered() {
+        let (missed, experiments) =
+            (format!("{LONGER_FAULTS} 8s"), format!("{UNFINISHED_EXPERIMENTS}: delete"));
+        for all in 1..=12 {
+            for with_gap in 1..=all {
+                let is_covered = |gap: &str| is_covered_by_other_runs(&line_of(gap, with_gap, all));
+                assert_eq!(is_covered(&missed), 2 * with_gap <= all, "{with_gap} of {all}");
+                assert!(!is_covered("n2: no operation succeeded there"));
+                assert!(!is_covered(&experiments));
+                assert_eq!(line_of(&experiments, with_gap, all), experiments);
             }
         }
     }

@@ -31,6 +31,7 @@ use trial::Trial;
 pub use crate::judge::UNAVAILABLE;
 pub use assessed::{AssessedRow, failures, plain};
 pub(crate) use caveats::CaveatsOfRuns;
+pub use caveats::is_covered_by_other_runs;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
 pub(in crate::campaigns) use headline::with_reservations;

@@ -150,15 +150,16 @@ impl Reach {
                 plural(runs, "was", "were")
             );
         }
+        // Without inconclusive runs, the headline has the total already.
+        let of_all = if text.is_empty() { String::new() } else { format!(" of all {total}") };
         match (sum(|runs| runs.with_losses), sum(|runs| runs.with_anomalies)) {
             (0, 0) => {}
             (0, runs) => {
-                text += &format!("; {runs} of all {total} had anomalies that the settings allow");
+                text += &format!("; {runs}{of_all} had anomalies that the settings allow");
             }
             (runs, _) => {
-                text += &format!(
-                    "; {runs} of all {total} lost acknowledged writes, which the settings allow"
-                );
+                text +=
+                    &format!("; {runs}{of_all} lost acknowledged writes, which the settings allow");
             }
         }
         if let starts @ 1.. = sum(|runs| runs.failed_starts) {

@@ -13,7 +13,8 @@ use quorate_knowledge::workloads::{Caveats, RunSpec};
 
 use super::{Finished, ISSUE, LiveCampaign, NODE_FAILURE, WORKLOAD};
 use crate::campaigns::torture::AssessedRow;
-use crate::experiments::{Experiment, MeasuredQuorums};
+use crate::campaigns::torture::caveats::UNFINISHED_EXPERIMENTS;
+use crate::experiments::{Experiment, MeasuredQuorums, UNFINISHED};
 use crate::store::{FAILURE, replace, workload_file};
 use crate::support::side_by_side;
 
@@ -78,7 +79,7 @@ impl LiveCampaign {
             |_: &[&ExperimentRun]| !self.cancel.is_requested() && Instant::now() < last_start;
         let results = side_by_side::start_each(experiments, usize::MAX, &work, &goes_on);
 
-        let (mut failed, mut others, mut not_tested) =
+        let (mut failed, mut others, mut untested) =
             (Vec::<Unplaced>::new(), Vec::new(), Vec::new());
         for (run, result) in experiments.iter().zip(results) {
             let why_untested = match result {
@@ -101,13 +102,9 @@ impl LiveCampaign {
                     return Err(error);
                 }
                 Some(Err(error)) => Some(error.root_cause().to_string()),
-                None | Some(Ok(None)) => Some("the time was up".to_owned()),
+                None | Some(Ok(None)) => Some(UNFINISHED.to_owned()),
             };
-            if let Some(why) = why_untested {
-                let property = run.experiment.property();
-                let why = why.trim_end_matches(&format!(", so it is open whether {property}"));
-                not_tested.push(format!("whether {property}: {why}"));
-            }
+            untested.extend(why_untested.map(|why| (run.experiment, why)));
         }
         if failed.is_empty() {
             let is_pass = |own: &Unplaced| {
@@ -123,7 +120,7 @@ impl LiveCampaign {
             for other in &others {
                 absorb(&mut first.finished.row, &other.finished.row);
             }
-            caveats_of(&mut first.finished.row).not_tested.splice(..0, not_tested);
+            caveats_of(&mut first.finished.row).not_tested.splice(..0, gaps(&untested));
         }
         // If none has ended, their logs may say why.
         let is_needless = |run: &&ExperimentRun| {
@@ -144,6 +141,24 @@ fn why_untested(run: &ExperimentRun, row: &AssessedRow) -> Option<String> {
         );
     }
     row.inconclusive.clone().filter(|_| !needs_own_run(run, row))
+}
+
+/// The lines of `not_tested` for experiments, each of which comes with its reason. Those that lacked time share a line.
+fn gaps(untested: &[(Experiment, String)]) -> Vec<String> {
+    let (mut lines, mut unfinished) = (Vec::new(), Vec::new());
+    for (experiment, why) in untested {
+        if why == UNFINISHED {
+            unfinished.push(experiment.name());
+        } else {
+            let property = experiment.property();
+            let why = why.trim_end_matches(&format!(", so it is open whether {property}"));
+            lines.push(format!("whether {property}: {why}"));
+        }
+    }
+    if !unfinished.is_empty() {
+        lines.push(format!("{UNFINISHED_EXPERIMENTS}: {}", unfinished.join(", ")));
+    }
+    lines
 }
 
 /// Whether a run has a finding that none of the earlier ones has. One that has none is only new if it is the first.

@@ -19,6 +19,7 @@ use rand::seq::IndexedMutRandom as _;
 use super::activity::{Activity, Place};
 use crate::run::runner::{AnyWorld, Runner};
 use crate::support::log_template::{has_words, template};
+use crate::verdict::NO_LEARNED_STRIKE;
 
 /// A pause between two looks is at least this many times as long as the last look, since a node may have thousands of files.
 const PAUSE_FACTOR: Nanos = 4;
@@ -223,9 +224,7 @@ pub(super) fn note_missed_moments(runner: &mut Runner<'_, impl AnyWorld>) {
             .push(format!("whether faults fell inside a catch-up or an election. {why}"));
     }
     if moments.lacks_learned_strike {
-        store.not_tested.push(
-            "a fault at a learned line of a log. The faults struck at other times".to_owned(),
-        );
+        store.not_tested.push(NO_LEARNED_STRIKE.to_owned());
     }
 }
 
