@@ -107,6 +107,20 @@ def test_a_start_that_fails_leaves_nothing_and_takes_nothing(host: Containers) -
     assert state(host) == before
 
 
+@pytest.mark.parametrize(("end", "why"), [("exit 3", "have exited"), ("sleep 9999", "cannot be reached")])
+def test_a_project_that_never_serves_leaves_its_logs_and_reports(host: Containers, end: str, why: str) -> None:
+    before, services = state(host), etcd("abc")
+    for name, member in services.items():
+        member["command"][2] = f"echo {name} lacks its licence; {end}; {member['command'][2]}"
+    file = describe(host, "shop/compose.yaml", services)
+    run = host.judged("--compose", file, *KILLS, "--junit", "junit.xml", "--markdown", "summary.md")
+    assert run.code == 254 and why in run.text and "start-logs" in run.text, run
+    logs = "".join(log.read_text() for log in host.dir.glob("start-logs/*/*.log"))
+    assert all(f"{name} lacks its licence" in logs for name in services), logs
+    assert all("start-logs" in (host.dir / report).read_text() for report in ["junit.xml", "summary.md"])
+    assert state(host) == before
+
+
 def test_the_files_and_services_are_those_of_up(host: Containers) -> None:
     def size(file: str, **env: str) -> int:
         return len(json.loads(host.run([QUORATE, "explain", "--compose", file, "--json"], env=env).out)["members"])

@@ -184,6 +184,9 @@ fn await_cluster(project: &Project, started: &Started, search: Search<'_>) -> Re
         };
         let found = match restarted {
             Some(name) => Err(format!("{name} has exited")),
+            None if !all.is_empty() && all.iter().all(|container| !container.is_running) => {
+                Err("all its containers have exited".to_owned())
+            }
             None => recognise(&all, search.url, false),
         };
         let why = match &found {
