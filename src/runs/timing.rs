@@ -25,6 +25,10 @@ pub(crate) use store::{
 };
 pub use store::{OwnOutcomes, ReplicaComparison, RuleAnswer, StoreEvidence};
 
+/// What a run has not tested if no fault struck at a line that its campaign had learned.
+pub(crate) const NO_LEARNED_STRIKE: &str =
+    "a fault at a learned line of a log. The faults struck at other times";
+
 /// The number of significant digits that are kept.
 const DIGITS: u8 = 2;
 /// Latencies are sorted into histograms in batches of this size. Most runs of a campaign are shorter, and never ask

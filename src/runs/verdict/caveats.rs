@@ -10,7 +10,7 @@ use crate::experiments::LONGER_FAULTS;
 use crate::judge::{Grounds, Judged};
 use crate::siblings;
 use crate::support::fit::fit;
-use crate::timing::Timing;
+use crate::timing::{NO_LEARNED_STRIKE, Timing};
 use crate::verdict::Tested;
 
 /// The number of error texts that are listed.
@@ -20,8 +20,6 @@ const UNCONFIRMED: &str = "not seen to take effect, and not counted";
 const WITHOUT_EFFECT: &str =
     "had no effect, since an earlier fault held the same nodes or no node fitted";
 const NO_FAILOVER: &str = "a failover, since no other node was seen to become the leader";
-pub(crate) const NO_LEARNED_STRIKE: &str =
-    "a fault at a learned line of a log. The faults struck at other times";
 const NO_RESTART: &str =
     "a restart of all nodes. The audit skips it after anything has looked wrong";
 

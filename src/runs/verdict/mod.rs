@@ -4,7 +4,7 @@ mod caveats;
 mod earlier;
 mod tested;
 
-pub(crate) use caveats::{NO_LEARNED_STRIKE, is_missed_fault};
+pub(crate) use caveats::is_missed_fault;
 pub use caveats::{caveats_of_run, error_counts};
 pub use tested::{Member, Tested};
 

@@ -19,7 +19,7 @@ use rand::seq::IndexedMutRandom as _;
 use super::activity::{Activity, Place};
 use crate::run::runner::{AnyWorld, Runner};
 use crate::support::log_template::{has_words, template};
-use crate::verdict::NO_LEARNED_STRIKE;
+use crate::timing::NO_LEARNED_STRIKE;
 
 /// A pause between two looks is at least this many times as long as the last look, since a node may have thousands of files.
 const PAUSE_FACTOR: Nanos = 4;
