@@ -68,7 +68,9 @@ fn run_all(system: &str) {
     let mut failures = Vec::new();
     for name in names.filter(|name| name.starts_with(&format!("{system}-"))) {
         // Each shows a bug of the tested version, in some of its runs.
-        if ["etcd-slow-paused.toml", "zookeeper-overwrite.toml"].contains(&name.as_str()) {
+        if ["etcd-slow-paused.toml", "etcd-snapshot-power.toml", "zookeeper-overwrite.toml"]
+            .contains(&name.as_str())
+        {
             continue;
         }
         let path = project(&format!("workloads/systems/{name}"));
