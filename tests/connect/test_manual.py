@@ -1,8 +1,8 @@
 """Every command of the manual ends as its page says: with 0, or as in its comment `# exits with N`.
 
 The commands of a page run in order, in one folder, and in namespaces without a route to the outside. Their time
-limits are shortened, and campaigns get a version of etcd without the bugs of Debian's. tests/long/documents.rs compares
-the output of the commands in `console` blocks.
+limits are shortened. Every version of etcd has bugs that a campaign can find, so campaigns get a later version than
+Debian's, and a fixed seed. tests/long/documents.rs compares the output of the commands in `console` blocks.
 """
 
 import re
@@ -72,7 +72,7 @@ def follow(host: Hosts, lines: list[str], *, fits_screen: bool = False) -> None:
         # The probe of a store can take all of the shorter limit, and a campaign needs a run after it.
         limit = "4m" if re.search(r"(garage|store)\.toml", line) else "90s"
         shortened = re.sub(r"--time-limit \d+m\b", f"--time-limit {limit}", line)
-        shortened = shortened.replace("torture --system etcd ", "torture --system etcd@3.5.23 ")
+        shortened = shortened.replace("torture --system etcd ", "torture --system etcd@3.5.23 --seed 1 ")
         script = f'unset QUORATE_LINES && cd "$0" && PATH="$1:$PATH" && {shortened}'
         called = host.run(["bash", "-c", script, folder, Path(QUORATE).parent], check=False)
         assert called.code == int(expected[1] if expected else 0), (line, called)
