@@ -1,7 +1,7 @@
 """Every command of the manual ends as its page says: with 0, or as in its comment `# exits with N`.
 
 The commands of a page run in order, in one folder, and in namespaces without a route to the outside. Their time
-limits are shortened. Every version of etcd has bugs that a campaign can find, so campaigns get a later version than
+limits are shortened. A campaign can find real bugs even in a current etcd, so campaigns get a later version than
 Debian's, and a fixed seed. tests/long/documents.rs compares the output of the commands in `console` blocks.
 """
 
