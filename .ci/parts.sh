@@ -172,7 +172,7 @@ step_connect() {
     if [[ $1 = room ]]; then
         install_systems etcd mongodb
     fi
-    if [[ $1 = settings ]]; then
+    if [[ $1 = settings || $1 = secrets ]]; then
         install_systems etcd mongodb postgresql
     fi
     run_connect "tests/connect/test_$1.py"

@@ -1,4 +1,4 @@
-//! The build script: finds Git's log for `--version`, chooses how the program is linked, and lists the files to build in.
+//! The build script: finds Git's log for `--version`, and lists the files to build in.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,15 +17,6 @@ fn main() -> io::Result<()> {
     }
     let log = if is_given { None } else { git_log() };
     println!("cargo::rustc-env=QUORATE_GIT_LOG={}", log.unwrap_or(no_log).display());
-
-    // A position-independent program relocates its 130,000 pointers at each start, which takes longer than a short check.
-    let target = |name: &str| env::var(format!("CARGO_CFG_TARGET_{name}")).unwrap_or_default();
-    if target("OS") == "linux"
-        && target("ENV") == "gnu"
-        && !target("FEATURE").contains("crt-static")
-    {
-        println!("cargo::rustc-link-arg-bins=-no-pie");
-    }
 
     build_in("workloads", &["toml", "py", "yaml", "md"], &out)?;
     let extensions = [

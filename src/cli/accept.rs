@@ -1,18 +1,17 @@
 //! `quorate accept`.
 
-use std::io::ErrorKind;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Error, Result, ensure};
 use clap::Args;
-use quorate_harness::support::text::read;
 use quorate_harness::support::wording::counted;
+use quorate_knowledge::toml_file::TomlFile;
 use quorate_output::report::{entry, known_entry};
 use quorate_runs::campaigns::nightly::{Known, Trend};
 use serde_json::json;
 
 use super::Exit;
-use super::files::edit;
+use super::files::update;
 use super::output::OutputArgs;
 
 const EXAMPLES: &str = "Examples:
@@ -51,10 +50,6 @@ pub(super) fn accept(args: &AcceptArgs) -> Result<Exit> {
         night.has_final_names(),
         "the latest night of {dir} has not ended, so the names of its findings may still change; repeat its command first"
     );
-    let (mut text, known) = match read(&args.known) {
-        Err(error) if error.kind() == ErrorKind::NotFound => (String::new(), Known::default()),
-        text => (text.with_context(|| format!("cannot read {path}"))?, Known::read(&args.known)?),
-    };
     let failing = night.seen().filter(|finding| finding.status.fails());
     let findings =
         failing.map(|finding| (&finding.id, finding.suggested_rate(), finding.reason.is_some()));
@@ -62,17 +57,19 @@ pub(super) fn accept(args: &AcceptArgs) -> Result<Exit> {
     let changes =
         open.filter_map(|change| Some((change.id.as_ref()?, None, change.reason.is_some())));
     let (mut added, mut limited) = (Vec::new(), Vec::new());
-    for (id, rate, was_listed) in findings.chain(changes) {
-        if !known.has(id) && !added.contains(&id) {
-            text = format!("{}\n\n{}\n", text.trim_end(), known_entry(id, &args.reason, rate));
-            added.push(id);
-        } else if was_listed {
-            limited.push(id);
+    update(&args.known, |text| {
+        let known = Known::read(&args.known)?;
+        let mut file = TomlFile::parse(text).map_err(Error::msg)?;
+        for (id, rate, was_listed) in findings.chain(changes) {
+            if !known.has(id) && !added.contains(&id) {
+                file.append(&known_entry(id, &args.reason, rate)).map_err(Error::msg)?;
+                added.push(id);
+            } else if was_listed || known.has_expired(id) {
+                limited.push(id);
+            }
         }
-    }
-    if !added.is_empty() {
-        edit(&args.known, text.trim_start())?;
-    }
+        Ok(if added.is_empty() { text.to_owned() } else { file.text() })
+    })?;
     let summary = || {
         let mut out = match added.len() as u64 {
             0 => format!("Nothing was added to {path}.\n"),

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::databases::settings::System;
 use quorate_knowledge::workloads::{File, WorkloadError};
 
 /// The files of `workloads/`, by their path in the repository.
@@ -51,7 +52,8 @@ impl BuiltIn {
 
     /// The shortest name that selects it.
     pub fn unique_name(self) -> &'static str {
-        if Self::named(self.name()).len() == 1 { self.name() } else { self.full_name() }
+        let is_unique = Self::named(self.name()).len() == 1 && System::named(self.name()).is_none();
+        if is_unique { self.name() } else { self.full_name() }
     }
 
     /// The text of its file.

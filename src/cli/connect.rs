@@ -79,15 +79,21 @@ impl TlsArgs {
 }
 
 /// Discovers the nodes to test, and warns of the members that are not among them. If the test has faults, also names the
-/// nodes that these can reach.
-pub(super) fn discover_for_test(listed: &Existing, has_faults: bool) -> Result<Existing> {
+/// nodes that these can reach, unless the plan of a dry run will.
+pub(super) fn discover_for_test(
+    listed: &Existing,
+    has_faults: bool,
+    is_dry_run: bool,
+) -> Result<Existing> {
     let existing = discover(listed, Members::Usual)?;
     for (name, why) in existing.spec().discovered.iter().flat_map(|all| &all.left_out) {
         tracing::warn!("the member {name} is not tested: {why}");
     }
     if has_faults {
         check_nodes_exist(&existing).map_err(anyhow::Error::msg)?;
-        announce_members(listed, &existing);
+        if !is_dry_run {
+            announce_members(&existing);
+        }
     }
     Ok(existing)
 }

@@ -6,7 +6,8 @@ use std::process::ExitCode;
 use clap::ArgMatches;
 use quorate_harness::support::escape;
 use quorate_harness::world::LiveError;
-use quorate_knowledge::databases::live::Existing;
+use quorate_knowledge::cluster::secrets::whole_variable;
+use quorate_knowledge::databases::live::{Existing, Url};
 use quorate_nodes::live::NAMESPACES;
 use quorate_runs::answer::{Answer, Facts, Rank};
 use quorate_runs::judge::Headline;
@@ -99,15 +100,29 @@ pub(super) fn of_arguments(error: &clap::Error) -> ExitCode {
     if error.use_stderr() { ExitCode::from(bad_input) } else { ExitCode::SUCCESS }
 }
 
+/// An argument for a command that is shown or stored. Pasted, that command takes its password from the environment.
+pub(super) fn without_password(argument: &str) -> String {
+    let (option, value) = argument
+        .split_at(argument.strip_prefix("--connect=").map_or(0, |url| argument.len() - url.len()));
+    let shown =
+        format!("{option}{}", Url::with_password_variable(value).as_deref().unwrap_or(value));
+    without_passwords(&shown, [shown.clone()].into_iter())
+}
+
 /// Hides the passwords of these arguments, which an error may quote if a URL is malformed or in the wrong place.
-pub(super) fn without_passwords(error: &str, arguments: impl Iterator<Item = String>) -> String {
+fn without_passwords(error: &str, arguments: impl Iterator<Item = String>) -> String {
     let mut error = error.to_owned();
     for argument in arguments {
         let login = argument.split_once("://").and_then(|(_, rest)| Some(rest.rsplit_once('@')?.0));
         // A login without a password is a token in some systems.
         let url = Existing::parse(argument.strip_prefix("--connect=").unwrap_or(&argument));
         let is_token = url.is_ok_and(|url| url.login.is_some_and(|login| login.user.is_empty()));
-        if let Some(login) = login.filter(|login| is_token || login.contains(':')) {
+        let is_variable = |login: &str| {
+            whole_variable(login.split_once(':').map_or(login, |(_, rest)| rest)).is_some()
+        };
+        if let Some(login) =
+            login.filter(|login| (is_token || login.contains(':')) && !is_variable(login))
+        {
             error = error.replace(&format!("://{login}"), "://***");
         }
         let lower = argument.to_ascii_lowercase();

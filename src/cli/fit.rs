@@ -1,10 +1,13 @@
 //! Whether a load fits into a cluster that already runs: the check before a command, its dry run, and the option that overrides it.
 
+use std::io;
+
 use anyhow::{Result, bail};
 use clap::Args;
+use quorate_checker::Cancel;
 use quorate_knowledge::databases::live::{Existing, Volume};
 use quorate_knowledge::workloads::{File, RunSpec};
-use quorate_nodes::live::Fit;
+use quorate_nodes::live::{Fit, Testbed};
 use quorate_output::report::entry;
 
 #[derive(Debug, Clone, Copy, Args)]
@@ -38,11 +41,19 @@ pub(super) fn require_room(workload: &RunSpec, runs: u64) -> Result<()> {
     Ok(Fit::require(existing, &workload.volume().repeated(runs))?)
 }
 
-/// What a dry run says about the size of a load, and about the room for it.
-pub(super) fn planned_room(existing: &Existing, volume: &Volume) -> String {
-    let mut text = String::new();
-    for (label, line) in Fit::of_plan(existing, volume).entries() {
-        entry(&mut text, label, &line);
+/// Prints the plan of a dry run with the size of the load and the room for it. Fails as the command would before its first
+/// write.
+pub(super) fn rehearse(
+    existing: &Existing,
+    volume: &Volume,
+    print_plan: &dyn Fn(&str) -> io::Result<()>,
+) -> Result<()> {
+    Testbed::check_settings(existing, Cancel::NEVER)?;
+    let fit = Fit::of_command(existing, volume, false)?;
+    let mut room = String::new();
+    for (label, line) in fit.entries() {
+        entry(&mut room, label, &line);
     }
-    text
+    print_plan(&room)?;
+    Ok(fit.predict()?)
 }

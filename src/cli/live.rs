@@ -64,6 +64,7 @@ pub(super) fn prepare(
                 if workload.target.is_existing() { "one cluster" } else { "addresses or files" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
+        workload.require_secrets().map_err(anyhow::Error::msg)?;
         enter_namespace_of_user(workload, None)?;
         reject_unsupported(workload, world_of(None, workload)?)?;
         if let Target::Installed(choice) = &workload.target {
@@ -136,6 +137,7 @@ pub(super) fn run(
 /// same faults, so the others often have the same cause.
 pub(super) fn shrink(
     campaign: &LiveCampaign,
+    plan: &Plan,
     store: &CampaignStore,
     tally: &Tally,
     (runs, deadline): (u64, Option<Instant>),
@@ -155,19 +157,25 @@ pub(super) fn shrink(
             .map(|end| now + end.saturating_duration_since(now) / (groups.len() - done) as u32);
         let mut progress = Progress::begin("shrinking", None, quiet);
         let mut tried = 0;
-        campaign.shrink_watched(store, group, (runs, share), &mut |smaller| {
-            tried += 1;
-            let (faults, time) = (
-                counted(smaller.nemesis.len() as u64, "fault"),
-                show_duration(smaller.clients.time_limit),
-            );
-            progress.describe(|| {
-                format!(
-                    "{}: run {tried} of at most {runs}, with {faults} for {time}",
-                    group.finding
-                )
-            });
-        })?;
+        campaign.shrink_watched(
+            store,
+            group,
+            plan.workloads.get(group.workload_index),
+            (runs, share),
+            &mut |smaller| {
+                tried += 1;
+                let (faults, time) = (
+                    counted(smaller.nemesis.len() as u64, "fault"),
+                    show_duration(smaller.clients.time_limit),
+                );
+                progress.describe(|| {
+                    format!(
+                        "{}: run {tried} of at most {runs}, with {faults} for {time}",
+                        group.finding
+                    )
+                });
+            },
+        )?;
     }
     Ok(())
 }

@@ -187,7 +187,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     if existing.real.system.test_data.is_some_and(|data| data.variants().is_empty()) {
         args.choice(&existing)?;
     }
-    let mut existing = discover_for_test(&existing, false)?;
+    let mut existing = discover_for_test(&existing, false, false)?;
     existing.real.spec_mut().allows_full = args.allow_full.allow_full;
     let choice = args.choice(&existing)?;
     let (from, zones) = args.zones(&existing)?;

@@ -203,7 +203,7 @@ fn plan_text(plan: &Plan) -> String {
     let names: Vec<&str> = plan.experiments().into_iter().map(Experiment::name).collect();
     entry(&mut text, "experiments", &names.join(", "));
     if let Some(existing) = plan.workload.existing() {
-        entry(&mut text, "faults reach", &super::reach::planned(existing));
+        entry(&mut text, "faults reach", &super::reach::members(existing));
         for (name, command) in
             existing.commands.iter().filter(|_| existing.spec().site.location.is_none())
         {
@@ -214,14 +214,17 @@ fn plan_text(plan: &Plan) -> String {
             "outage",
             "The cluster loses its quorum several times, for all its clients. Each fault ends even if Quorate is killed.",
         );
-        text += &super::fit::planned_room(existing, &plan.workload.volume());
     }
     text
 }
 
 fn only_plan(args: &ProbeArgs, plan: &Plan) -> Result<Exit> {
     let json = || serde_json::json!({ "plan": plan.steps(), "experiments": plan.experiments() });
-    args.output.print(json, || plan_text(plan))?;
+    let print = |room: &str| args.output.print(json, || plan_text(plan) + room);
+    match plan.workload.existing() {
+        Some(existing) => super::fit::rehearse(existing, &plan.workload.volume(), &print)?,
+        None => print("")?,
+    }
     if !args.target.dry_run {
         bail!(
             "nothing was done, since this plan stops the cluster; expected --allow-outage to carry it out"

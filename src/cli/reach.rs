@@ -5,14 +5,18 @@ use quorate_knowledge::databases::live::{Address, Existing};
 use quorate_knowledge::workloads::RunSpec;
 use quorate_output::report::counted;
 
-/// Names the nodes of a cluster that already runs, and marks those that only discovery has found.
-pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
-    let is_listed = |node: &Address| {
-        listed.nodes.iter().any(|other| (&other.host, other.port) == (&node.host, node.port))
+/// Names the nodes of a cluster that already runs on standard error, before the first fault.
+pub(super) fn announce_members(discovered: &Existing) {
+    notify_once(&format!("faults can reach {}", members(discovered)));
+}
+
+/// The nodes of a cluster that already runs. It marks those that only discovery has found.
+pub(super) fn members(discovered: &Existing) -> String {
+    let unlisted = discovered.spec().discovered.as_ref().map_or(&[][..], |found| &found.unlisted);
+    let named = |node: &Address| {
+        format!("{node}{}", if unlisted.contains(&node.name) { " (discovered)" } else { "" })
     };
-    let named =
-        |node: &Address| format!("{node}{}", if is_listed(node) { "" } else { " (discovered)" });
-    let mut text = reach(&discovered.nodes.iter().map(named).collect::<Vec<_>>());
+    let mut text = listed(&discovered.nodes.iter().map(named).collect::<Vec<_>>());
     let helpers = &discovered.spec().site.helpers;
     let mut names: Vec<&str> = helpers.iter().map(|helper| &*helper.name).collect();
     names.retain(|name| discovered.nodes.iter().all(|node| node.name != *name));
@@ -22,10 +26,10 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
         text +=
             &format!(". Partitions do not reach {electors}; `helpers` in a workload names them");
     }
-    if !discovered.nodes.iter().all(is_listed) {
+    if !unlisted.is_empty() {
         text += ". With ?members=listed, they only reach the nodes of the URL";
     }
-    notify_once(&text);
+    text
 }
 
 /// Names the nodes that Quorate starts. Only those on other hosts need a warning, since their faults change the firewall.
@@ -42,19 +46,10 @@ pub(super) fn announce_own(workload: &RunSpec, hosts: &[String]) {
     }
 }
 
-/// The nodes that faults can reach, as far as that is known without contacting the cluster.
-pub(super) fn planned(existing: &Existing) -> String {
-    let nodes: Vec<String> = existing.nodes.iter().map(ToString::to_string).collect();
-    if !existing.tests_all_members() {
-        return format!("only {}", nodes.join(", "));
-    }
-    format!(
-        "{}, and every other member with data that is discovered. `quorate explain --connect` shows the members, \
-         and ?members=listed spares them",
-        nodes.join(", ")
-    )
+fn reach(nodes: &[String]) -> String {
+    format!("faults can reach {}", listed(nodes))
 }
 
-fn reach(nodes: &[String]) -> String {
-    format!("faults can reach {}: {}", counted(nodes.len() as u64, "node"), nodes.join(", "))
+fn listed(nodes: &[String]) -> String {
+    format!("{}: {}", counted(nodes.len() as u64, "node"), nodes.join(", "))
 }

@@ -252,7 +252,7 @@ impl Suite {
 fn discovered(mut file: File) -> Result<RunSpec> {
     ContainerArgs::default().set_up(&mut file, &[], (None, false))?;
     if let RunSpec { target: Target::Existing(existing), nemesis, .. } = file.to_spec()? {
-        file.use_discovered(discover_for_test(&existing, !nemesis.is_empty())?);
+        file.use_discovered(discover_for_test(&existing, !nemesis.is_empty(), false)?);
     }
     Ok(file.to_spec()?)
 }

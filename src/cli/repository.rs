@@ -11,7 +11,7 @@ use quorate_output::view;
 use quorate_runs::answer::Answer;
 
 use super::database::DatabaseArgs;
-use super::files::{Kind, OutputFile, edit};
+use super::files::{Kind, OutputFile, update};
 use super::next::Next;
 use super::output::{OutputArgs, completed};
 use super::vocabulary::Retyped;
@@ -110,11 +110,13 @@ impl RepositoryArgs {
             .transpose()
             .context("--against")?;
         if let Some(reason) = &self.accept_all {
-            let longer =
-                lint.accept_all(&head, base.as_ref(), &text, reason).map_err(Error::msg)?;
-            accepted = parse(&longer)?;
+            let longer = update(&path, |text| {
+                let longer =
+                    lint.accept_all(&head, base.as_ref(), text, reason).map_err(Error::msg)?;
+                accepted = parse(&longer)?;
+                Ok(longer)
+            })?;
             if longer != text {
-                edit(&path, &longer)?;
                 super::print_aside(&format!("wrote {}; review it, and commit it", path.display()));
             }
         }

@@ -203,13 +203,14 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         workload.need_registers("--until-violation")?;
     }
     quorate_runs::run::ensure_runbook_ends(&workload).map_err(anyhow::Error::msg)?;
-    if args.target.dry_run {
-        return plan(&workload, 1);
-    }
     let test = args.target.test(&resolved);
     if let Some(exit) = test.report_obstacle("run", &args.ci, args.output)? {
         return Ok(exit);
     }
+    if args.target.dry_run {
+        return plan(&workload, 1);
+    }
+    workload.require_secrets().map_err(anyhow::Error::msg)?;
     prepare_machine(args, &workload, seed, world)?;
     super::fit::require_room(&workload, 1)?;
     let interrupt = Interrupt::listen()?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::Args;
 use quorate_harness::support::time::{Nanos, parse_duration};
-use quorate_platform::process::{OnParentDeath, supervise as until_its_end};
+use quorate_platform::process::{OnParentDeath, guard, supervise as until_its_end};
 
 use super::Exit;
 
@@ -22,14 +22,17 @@ pub(super) struct SuperviseArgs {
     /// How long the program may take to exit by itself if the parent dies.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "0ms")]
     grace: Nanos,
-    /// The program and its arguments.
-    #[arg(required = true, last = true, value_name = "COMMAND")]
+    /// The program and its arguments. Without one, this process is the warden of a run.
+    #[arg(last = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 
 /// Runs a program, kills the processes that it leaves behind, and exits with its exit code.
 pub(super) fn supervise(args: &SuperviseArgs) -> Result<Exit> {
-    let (program, arguments) = args.command.split_first().context("no command")?;
+    let Some((program, arguments)) = args.command.split_first() else {
+        guard(args.parent)?;
+        return Ok(Exit::AsExpected);
+    };
     let mut command = Command::new(program);
     command.args(arguments);
     let on_parent_death =

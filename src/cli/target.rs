@@ -21,7 +21,7 @@ use quorate_output::report::entry;
 
 use super::connect::{TlsArgs, discover_for_test};
 use super::database::DatabaseArgs;
-use super::fit::{AllowFullArgs, planned_room};
+use super::fit::{AllowFullArgs, rehearse};
 use super::latencies::{apply, measured};
 use super::locate::ContainerArgs;
 use super::number::{number, rate};
@@ -53,9 +53,12 @@ pub(super) struct TargetArgs {
     /// Fail if clients of a cluster that already runs go longer than this without a successful read, or write.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_downtime: Option<Nanos>,
-    /// With --connect: print what would be done, and whether the load fits. It writes nothing.
+    /// With --connect: print what would be done, and fail if that would be refused. It writes nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
+    /// Whether only the options and the file are of interest, so that no cluster is discovered.
+    #[arg(skip)]
+    is_offline: bool,
     /// How to inject faults into a cluster that already runs: docker, podman, systemd or chaos-mesh. A workload file can
     /// have other commands.
     #[arg(long, value_name = "PLATFORM")]
@@ -216,13 +219,14 @@ impl TargetArgs {
     }
 
     /// The same for a probe. It has all faults that a cluster which already runs can have, unless the user names some.
-    pub(super) fn for_probe(&self, path: Option<&Path>, may_contact: bool) -> Result<Self> {
-        let mut target = Self { dry_run: true, always_requires: true, ..self.clone() };
+    pub(super) fn for_probe(&self, path: Option<&Path>, may_disturb: bool) -> Result<Self> {
+        let mut target =
+            Self { dry_run: true, is_offline: true, always_requires: true, ..self.clone() };
         if self.connect.is_none()
             && self.containers.location.option().is_none()
             && !path.is_some_and(Path::is_file)
         {
-            return Ok(target);
+            return Ok(Self { is_offline: false, ..target });
         }
         let workload = target.resolve(path, Overrides::default(), None)?.workload;
         if let Some(existing) = workload.existing().filter(|_| self.nemesis.is_none()) {
@@ -240,7 +244,7 @@ impl TargetArgs {
                 );
             }
         }
-        target.dry_run = self.dry_run || !may_contact;
+        (target.dry_run, target.is_offline) = (self.dry_run || !may_disturb, false);
         Ok(target)
     }
 
@@ -353,7 +357,7 @@ impl TargetArgs {
     }
 
     /// The workload of a file, or the default one, with these options and `more`. A cluster that already runs is
-    /// discovered, unless this is a dry run.
+    /// discovered.
     pub(super) fn resolve(
         &self,
         path: Option<&Path>,
@@ -422,13 +426,17 @@ impl TargetArgs {
             }
             apply(&mut workload, path, &measured(path)?)?;
         }
-        let Some(existing) = workload.existing().filter(|_| !self.dry_run) else {
+        let Some(existing) = workload.existing().filter(|_| !self.is_offline) else {
             let mut open = workload.real().map(|real| file.open_aspects(real)).unwrap_or_default();
             open.retain(|aspect| *aspect != Aspect::Faults || self.nemesis.is_none());
             return Ok(Resolved { workload, cluster, required, seed: file.seed(), open });
         };
         reject_unsupported(&workload, world_of(world, &workload)?)?;
-        file.use_discovered(discover_for_test(existing, !workload.nemesis.is_empty())?);
+        file.use_discovered(discover_for_test(
+            existing,
+            !workload.nemesis.is_empty(),
+            self.dry_run,
+        )?);
         let workload = file.to_spec()?;
         let cluster = workload
             .existing()
@@ -457,8 +465,6 @@ pub(super) fn plan(workload: &RunSpec, runs: u64) -> Result<Exit> {
     };
     let mut text = String::new();
     entry(&mut text, "connect", &format!("to {}", existing.url));
-    let members = if existing.tests_all_members() { ", and test all members" } else { "" };
-    entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
     let home = existing.real.system.test_data.map_or("", |test_data| test_data.home());
     if let Some(command) = workload.client_program() {
         entry(
@@ -511,9 +517,16 @@ pub(super) fn plan(workload: &RunSpec, runs: u64) -> Result<Exit> {
     if workload.nemesis.is_empty() {
         entry(&mut text, "faults", "none");
     } else {
-        entry(&mut text, "faults reach", &super::reach::planned(existing));
+        entry(&mut text, "faults reach", &super::reach::members(existing));
+        let order = match workload.has_one_fault_at_a_time() {
+            _ if workload.nemesis.iter().any(|fault| fault.directions.after.is_some()) => {
+                "as the workload says with `after`"
+            }
+            true => "one fault at a time",
+            false => "faults of different kinds may overlap, and disable a majority",
+        };
+        entry(&mut text, "order", order);
     }
-    text += &planned_room(existing, &workload.volume().repeated(runs));
-    print(&text)?;
+    rehearse(existing, &workload.volume().repeated(runs), &|room| print(&format!("{text}{room}")))?;
     Ok(Exit::AsExpected)
 }

@@ -394,9 +394,8 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
             resolved.workload.require_durability_of_campaign();
         }
         let test = args.target.test(&resolved);
-        if !args.target.dry_run
-            && let Some(exit) =
-                test.report_obstacle("torture", &args.outcome.ci, args.outcome.output)?
+        if let Some(exit) =
+            test.report_obstacle("torture", &args.outcome.ci, args.outcome.output)?
         {
             return Ok(exit);
         }
@@ -656,7 +655,8 @@ impl Trials<'_> {
         let limit = self.interrupt.limit(left);
         let real = LiveCampaign { cancel: limit.cancel(), ..real };
         let runs = (self.args.shrink_runs.unwrap_or(12), self.deadline());
-        let shrunk = live::shrink(&real, store, tally, runs, self.args.outcome.hides_progress());
+        let shrunk =
+            live::shrink(&real, self.plan, store, tally, runs, self.args.outcome.hides_progress());
         limit.end();
         shrunk
     }

@@ -132,7 +132,7 @@ pub(super) fn load(path: &Path) -> Result<File> {
             );
         }
         let is_harmless = std::env::args_os().any(|it| {
-            ["--dry-run", "--connect", "--compose", "--kubernetes"]
+            ["--connect", "--compose", "--kubernetes"]
                 .iter()
                 .any(|own| it.to_string_lossy().starts_with(own))
         });

@@ -13,5 +13,6 @@ pub mod databases;
 pub mod explain;
 pub mod guarantee;
 pub mod manifests;
+pub mod toml_file;
 pub mod topology;
 pub mod workloads;

@@ -6,6 +6,7 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
 pub mod leftovers;
+pub mod mask;
 pub mod memory;
 pub mod os;
 pub mod process;

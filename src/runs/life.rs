@@ -144,7 +144,7 @@ impl Life<'_> {
         if matches!(workload.target, Target::Installed(_)) {
             run.read_repeated_errors(workload, dir.path());
             run.search_logs(workload, dir.path());
-            run.ask_rule(workload, dir.path(), self.paths.cancel);
+            run.ask_rule(workload, &self.paths);
         }
         self.save_end(&run, digest?)?;
         let (seed, failure) = (self.info.seed, run.timing.service.store.node_failure.take());

@@ -230,16 +230,15 @@ fn the_log_of_histograms_has_every_measured_operation() {
 #[test]
 fn a_running_cluster_is_not_loaded_unasked() {
     let shell = Shell::new();
+    let redis = super::fake_redis::FakeRedis::start(1, &[]);
+    let running = format!("compare --connect redis://{} --read primary,any", redis.address(0));
+    let plan = shell.quorate(&format!("{running} --max-latency 5ms --dry-run")).ends(0).flat();
+    assert!(plan.contains("primary") && plan.contains(" 100 operations"), "{plan}");
+    let refusal = shell.quorate(&format!("{running} --lose-rack --dry-run")).ends(254).err;
+    assert!(refusal.contains("expected them in `quorate explain`"), "{refusal}");
     let call = "compare --connect postgresql://127.0.0.1:1 --set synchronous_commit=on,off";
-    let plan = shell.quorate(&format!("{call} --max-latency 5ms --dry-run")).ends(0).out;
-    assert!(
-        plan.contains("synchronous_commit=on; synchronous_commit=off")
-            && plan.contains(" 100 operations"),
-        "{plan}"
-    );
     for (options, expected) in [
         ("--sweep", "expected a limit"),
-        ("--lose-rack --dry-run", "expected them in `quorate explain`"),
         ("--conditions node-down", "needs commands"),
         ("--conditions one-slow-node", "cannot be slowed"),
         ("--read nearest", "expected one of primary, any"),

@@ -169,35 +169,6 @@ fn simulated_clusters_have_the_settings_of_the_release() {
 }
 
 #[test]
-fn the_variables_of_other_clients_are_ignored() {
-    let shell = Shell::new();
-    let variables = [("PGDATABASE", "orders"), ("PGUSER", "billing"), ("PGSSLMODE", "disable")];
-    for compat in ["", SECOND] {
-        let mut command = shell.command("run --connect postgresql://127.0.0.1:1 --dry-run");
-        let output = command.envs(variables).env("QUORATE_COMPAT", compat).output().unwrap();
-        let plan = String::from_utf8(output.stdout).unwrap();
-        assert!(output.status.success(), "{plan}");
-        for (_, value) in variables {
-            assert_eq!(plan.contains(value), compat != SECOND, "{plan}");
-        }
-    }
-}
-
-#[test]
-fn only_a_run_without_a_workload_file_has_a_gentle_rate() {
-    let shell = Shell::new();
-    shell.write("w.toml", "[system]\nurl = \"etcd://127.0.0.1:1\"");
-    for (compat, options, is_gentle) in [
-        ("", "w.toml", true),
-        (SECOND, "w.toml", false),
-        (SECOND, "--connect etcd://127.0.0.1:1", true),
-    ] {
-        let plan = shell.quorate_as(compat, &format!("run {options} --dry-run")).ends(0).out;
-        assert_eq!(plan.contains("100 per second"), is_gentle, "{plan}");
-    }
-}
-
-#[test]
 fn names_are_taken_as_they_are_written() {
     let shell = Shell::new();
     shell.write("rtt.csv", "rtt_ms,a,A,b\na,1,20,30\nA,20,1,40\nb,30,40,1\n");

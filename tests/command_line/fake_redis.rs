@@ -7,6 +7,9 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
+/// With this as its memory, it refuses writes, although INFO shows no limit.
+pub(crate) const FULL: &str = "full:1";
+
 /// The first node is the primary.
 pub(crate) struct FakeRedis {
     pub(crate) ports: Vec<u16>,
@@ -98,6 +101,9 @@ impl FakeRedis {
         }
         match *words {
             ["SET" | "HSET" | "DEL", ..] if node > 0 => "-READONLY it is a replica\r\n".to_owned(),
+            ["HSET", ..] if memory == FULL => {
+                "-OOM command not allowed when used memory > 'maxmemory'.\r\n".to_owned()
+            }
             ["HELLO", ..] if self.denied.contains(&"INFO") => {
                 let fields = ["server", "redis", "version", "7.2.0", "role", "master"];
                 format!("*{}\r\n{}", fields.len(), fields.map(bulk).concat())

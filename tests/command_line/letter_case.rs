@@ -9,7 +9,7 @@ const COMMANDS: [&str; 17] = [
     "run !stale-read --protocol !raft --expect !linearizable --ops 100 --seed 1",
     "run --nemesis !none --ops 100 --seed 1",
     "run --like !cassandra --rf dc1=1,dc2=1 --nodes dc1=1,dc2=1 --read !one --ops 100 --seed 1",
-    "run --connect !etcd://127.0.0.1:1 --commands !docker --nemesis !crash --dry-run",
+    "probe --system !etcd --nemesis !crash --dry-run",
     "explain --quorums !grid:2x2 --optimize !network --read-fraction 0.1:1,0.5:2",
     "explain !kafka --with !unclean --nemesis !crash,pause --consistency !none",
     "explain --search a,b,c --fail a=0.1,b=0.2,c=0.1",

@@ -107,6 +107,16 @@ mod slow {
     }
 
     #[test]
+    fn an_expired_entry_accepts_nothing_although_the_night_has_not_read_it() {
+        let shell = with_bug();
+        shell.quorate(&format!("{NIGHT} --runs 4 --seed 1")).ends(1);
+        for (day, code) in [("2020-01-01", 1), ("2999-01-01", 0)] {
+            shell.write("k.toml", format!("[[known]]\nid = '{ID}'\nreason = 'a'\nexpires = {day}"));
+            shell.quorate("accept nights --known k.toml --reason b").ends(code);
+        }
+    }
+
+    #[test]
     fn only_what_is_listed_is_accepted_and_only_within_its_limits() {
         let shell = with_bug();
         let night = |entry: &str, code: i32| {

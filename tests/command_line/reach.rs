@@ -19,12 +19,12 @@ interval = "10ms"
 "#;
 
 /// The line that names the nodes, as far as it was printed before the first fault.
-fn announced(command: &str, url: &str, compat: &str) -> String {
+fn announced(command: &str, url: &str) -> String {
     let shell = Shell::new();
     shell.write("w.toml", format!("{CLIENTS}[system]\nurl = \"{url}\"\nread = \"any\"{FAULTS}"));
     let said = File::create(shell.path("said.txt")).expect("it can be created");
     let mut command = shell.command(command);
-    command.env("QUORATE_COMPAT", compat).stderr(said).output().expect("the program starts");
+    command.stderr(said).output().expect("the program starts");
     let before = fs::read_to_string(shell.path("before.txt")).unwrap_or_else(|_| {
         panic!(
             "no fault began: {}",
@@ -43,7 +43,7 @@ fn every_command_names_the_nodes_that_faults_can_reach_before_the_first_one() {
         "compare w.toml --conditions node-down",
     ] {
         let cluster = FakeRedis::start(3, &[]);
-        let line = announced(command, &format!("redis://{}", cluster.address(0)), "");
+        let line = announced(command, &format!("redis://{}", cluster.address(0)));
         for node in 0..3 {
             let address = cluster.address(node);
             let is_marked = line.contains(&format!("{address} (discovered)"));
@@ -53,31 +53,29 @@ fn every_command_names_the_nodes_that_faults_can_reach_before_the_first_one() {
 }
 
 #[test]
-fn faults_only_reach_discovered_members_if_the_url_or_the_release_says_so() {
-    for (listed, option, compat, reached) in [
-        (1, "", "6f2761d", 3),
-        (1, "", "7e51d23", 1),
-        (1, "?members=listed", "", 1),
-        (1, "?members=all", "7e51d23", 3),
-        (2, "", "", 2),
-        (2, "?members=all", "", 3),
-    ] {
+fn faults_only_reach_discovered_members_if_the_url_says_so_and_a_dry_run_names_them() {
+    for (listed, option, reached) in
+        [(1, "", 3), (1, "?members=listed", 1), (2, "", 2), (2, "?members=all", 3)]
+    {
         let cluster = FakeRedis::start(3, &[]);
         let nodes: Vec<String> = (0..listed).map(|node| cluster.address(node)).collect();
         let url = format!("redis://{}{option}", nodes.join(","));
-        let line = announced("run w.toml", &url, compat);
+        let line = announced("run w.toml", &url);
         for node in 0..3 {
             assert_eq!(line.contains(&cluster.address(node)), node < reached, "{url}: {line}");
         }
 
         let shell = Shell::new();
-        shell.write("w.toml", format!("[system]\nurl = \"{url}\"{FAULTS}"));
-        for command in ["run w.toml", "torture w.toml", "compare w.toml --conditions node-down"] {
-            let plan = shell.quorate_as(compat, &format!("{command} --dry-run")).ends(0).out;
+        shell.write("w.toml", format!("[system]\nurl = \"{url}\"\nread = \"any\"{FAULTS}"));
+        // A comparison refuses to stop its only node.
+        let comparison = (reached > 1).then_some("compare w.toml --nemesis node-down");
+        for command in ["run w.toml", "torture w.toml"].into_iter().chain(comparison) {
+            let plan = shell.quorate(&format!("{command} --dry-run")).ends(0).out;
             let plan = plan.split_whitespace().collect::<Vec<_>>().join(" ");
             let (_, reach) = plan.split_once("faults reach").expect(&plan);
-            assert!(nodes.iter().all(|node| reach.contains(node)), "{plan}");
-            assert_eq!(reach.contains("every other member"), reached > listed, "{plan}");
+            for node in 0..3 {
+                assert_eq!(reach.contains(&cluster.address(node)), node < reached, "{plan}");
+            }
         }
     }
 }

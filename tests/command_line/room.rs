@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::fake_redis::FakeRedis;
+use super::fake_redis::{FULL, FakeRedis};
 use super::{Called, Shell};
 
 const MIB: u64 = 1 << 20;
@@ -71,19 +71,24 @@ fn no_command_writes_to_a_full_store() {
 }
 
 #[test]
-fn a_dry_run_has_the_size_and_the_room_and_says_whether_the_load_is_refused() {
+fn a_dry_run_has_the_size_and_the_room_and_exits_as_its_command_would() {
     for command in &COMMANDS[..5] {
         for (used, room, is_refused) in [(0, "64 MiB free", false), (64 * MIB, "0 KiB free", true)]
         {
             let cluster = Cluster::with(&memory(64 * MIB, used, 0));
-            let text = said(&cluster.quorate(&format!("{command} --dry-run")).ends(0));
+            let text =
+                said(&cluster.quorate(&format!("{command} --dry-run")).ends(if is_refused {
+                    254
+                } else {
+                    0
+                }));
             assert!(text.contains("data size about") && text.contains(room), "{command}: {text}");
-            assert_eq!(text.contains("Nothing would be written"), is_refused, "{command}: {text}");
+            assert_eq!(text.contains("would be refused"), is_refused, "{command}: {text}");
             assert!(!cluster.has_written(), "{command}");
         }
     }
-    let text = said(&Shell::new().quorate("run --connect etcd://127.0.0.1:1 --dry-run").ends(0));
-    assert!(text.contains("free room unknown: no node answers"), "{text}");
+    let text = said(&Shell::new().quorate("run --connect etcd://127.0.0.1:1 --dry-run").ends(254));
+    assert!(text.contains("127.0.0.1:1"), "{text}");
 }
 
 #[test]
@@ -94,7 +99,7 @@ fn a_preload_is_refused_if_its_values_alone_take_half_of_the_room_and_never_for_
             let keys = 10 * MIB * percent / size;
             let line =
                 format!("compare w.toml --preload {keys} --value-size {size} --keys 5 --dry-run");
-            let text = said(&cluster.quorate(&line).ends(0));
+            let text = said(&cluster.quorate(&line).ends(if is_refused { 254 } else { 0 }));
             assert_eq!(text.contains("does not fit"), is_refused, "{line}: {text}");
         }
     }
@@ -111,7 +116,7 @@ fn only_a_large_load_is_refused_if_the_room_is_unknown() {
 }
 
 #[test]
-fn a_load_stops_at_an_eviction_or_before_the_room_runs_out() {
+fn a_load_stops_at_an_eviction_at_a_refusal_or_before_the_room_runs_out() {
     let roomy = memory(64 * MIB, 0, 7);
     let loads = [
         "run w.toml --duration 1h",
@@ -119,15 +124,16 @@ fn a_load_stops_at_an_eviction_or_before_the_room_runs_out() {
         "compare w.toml --duration 1h --rate 20",
         "compare w.toml --preload 20k --preload-rate 20",
     ];
-    for (later, cause) in [
-        (memory(64 * MIB, 0, 9), "has evicted 2 keys"),
-        (memory(64 * MIB, 60 * MIB, 7), "the room runs out"),
+    for (later, cause, remedy) in [
+        (memory(64 * MIB, 0, 9), "has evicted 2 keys", "Raise `maxmemory`"),
+        (memory(64 * MIB, 60 * MIB, 7), "the room runs out", "Raise `maxmemory`"),
+        (FULL.to_owned(), "lack of room: \"OOM command not allowed", "Make room"),
     ] {
         for command in loads {
             let cluster = Cluster::with(&roomy);
             cluster.redis.set_memory_after(25, &later);
             let text = said(&cluster.quorate(command).ends(254));
-            for part in ["the load was stopped", cause, "Raise `maxmemory`"] {
+            for part in ["the load was stopped", cause, remedy] {
                 assert!(text.contains(part), "{command}: {text}");
             }
             assert!(cluster.redis.is_empty(), "{command}");
@@ -150,6 +156,15 @@ fn an_eviction_at_the_last_write_is_seen_before_the_verdict() {
     cluster.redis.set_memory_after(4, &memory(64 * MIB, 0, 1));
     let line = "run w.toml --ops 4 --rate 1000 --read-fraction 0";
     assert!(said(&cluster.quorate(line).ends(254)).contains("has evicted 1 key"));
+}
+
+#[test]
+fn a_load_that_may_fill_the_store_goes_on_after_a_refusal() {
+    let cluster = Cluster::with(&memory(64 * MIB, 0, 0));
+    cluster.redis.set_memory_after(25, FULL);
+    cluster.quorate("run w.toml --duration 1s --record-only --allow-full").ends(0);
+    let history = cluster.shell.path(&cluster.shell.only_run()).join("history.jsonl");
+    assert!(std::fs::read_to_string(history).unwrap().matches("out-of-memory").count() > 1);
 }
 
 mod slow {

@@ -252,3 +252,32 @@ mod slow {
         assert!(hard.out.contains("No verdict: the budget ran out (see --budget)"), "{}", hard.out);
     }
 }
+
+#[test]
+fn a_simulation_starts_no_other_program() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let shell = Shell::new();
+    for engine in ["docker", "podman"] {
+        shell.write(engine, "#!/bin/sh\n: > called\n");
+        fs::set_permissions(shell.path(engine), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    for line in
+        ["run redis --ops 100 --seed 1", "torture redis --runs 1 --ops 100", "explain redis"]
+    {
+        let output = shell.command(line).env("PATH", shell.path("")).output().unwrap();
+        assert!(matches!(output.status.code(), Some(0..=2)), "{output:?}");
+        assert!(!shell.path("called").exists(), "{line}");
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_program_can_be_loaded_at_any_address() {
+    /// The type of an ELF file that is position-independent, `ET_DYN`.
+    const SHARED: u16 = 3;
+    let mut header = [0; 18];
+    let mut program = fs::File::open(env!("CARGO_BIN_EXE_quorate")).unwrap();
+    std::io::Read::read_exact(&mut program, &mut header).unwrap();
+    assert_eq!(u16::from_ne_bytes([header[16], header[17]]), SHARED);
+}

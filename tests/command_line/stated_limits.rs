@@ -58,7 +58,13 @@ impl Probe {
             Input::Text(text) => shell.write(name, filled(text)),
             Input::Made(make) => shell.write(name, make(value)),
         }
-        shell.capped("-v 4000000", &filled(self.call))
+        let url = || format!("redis://{}", super::fake_redis::FakeRedis::start(1, &[]).address(0));
+        let call = if self.call.contains("URL") {
+            self.call.replace("URL", &url())
+        } else {
+            self.call.to_owned()
+        };
+        shell.capped("-v 4000000", &filled(&call))
     }
 }
 
@@ -174,12 +180,12 @@ fn limits() -> Vec<(&'static str, &'static str, Probe, &'static str)> {
         ("`compare --rounds`", "100,000", option("compare --n 3 --rounds {}", 100_000).only_beyond(),
             "Make each round longer with `--ops` or `--duration`."),
         ("`compare --rate`, also the end of a sweep", "10,000,000", option("compare --n 3 --ops 10 --rounds 1 --rate {}", 10_000_000), ""),
-        ("`compare --value-size`, in bytes", "262,144", option("compare --n 3 --value-size {}", 262_144).only_beyond(), ""),
+        ("`compare --value-size`, in bytes", "512,000", option("compare --n 3 --value-size {}", 512_000).only_beyond(), ""),
         ("`compare --threads`", "1,024", option("compare --n 3 --threads {}", 1024).only_beyond(), ""),
-        ("Keys of `compare --preload`", "500,000,000", option("compare --connect etcd://127.0.0.1:1 --dry-run --preload {}", 500_000_000), ""),
-        ("Bytes of all values of a preload", "1,000,000,000,000", option("compare --connect etcd://127.0.0.1:1 --dry-run --value-size 100k --preload {}", 10_000_000),
+        ("Keys of `compare --preload`", "500,000,000", option("compare --connect URL --allow-full --dry-run --preload {}", 500_000_000), ""),
+        ("Bytes of all values of a preload", "1,000,000,000,000", option("compare --connect URL --allow-full --dry-run --value-size 100k --preload {}", 10_000_000),
             "Preload fewer keys, or smaller values. A cluster that already runs must also have [room](../your-cluster.md#room-for-the-load)."),
-        ("Duration of a preload at `--preload-rate`", "30 days", option("compare --connect etcd://127.0.0.1:1 --dry-run --preload-rate 1 --preload {}", 2_592_000),
+        ("Duration of a preload at `--preload-rate`", "30 days", option("compare --connect URL --allow-full --dry-run --preload-rate 1 --preload {}", 2_592_000),
             "Raise the rate."),
         ("Nodes of a probe", "64", option("probe --n {}", 64).only_beyond(),
             "Probe a single replica set. The work grows with the cube of the nodes."),

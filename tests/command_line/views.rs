@@ -160,6 +160,38 @@ fn the_next_command_of_a_night_accepts_all_that_has_failed_it() {
 }
 
 #[test]
+fn commands_that_accept_at_once_lose_no_entry_and_keep_the_form_of_the_file() {
+    let shell = Shell::new();
+    let nights = [3, 4, 5].map(|n| format!("nights{n}"));
+    for (n, archive) in (3..).zip(&nights) {
+        let night =
+            format!("torture -n {n} -r 1 -w 1 --runs 2 --ops 200 --seed 1 --archive {archive}");
+        shell.quorate(&night).ends(1);
+    }
+    for old in [None, Some("known = [] # Ours.\n"), Some("\u{feff}# Ours.\r\n")].repeat(3) {
+        let _ = fs::remove_file(shell.path("known.toml"));
+        if let Some(text) = old {
+            shell.write("known.toml", text);
+        }
+        let accept = |archive| {
+            shell.command(&format!("accept {archive} --known known.toml --reason later --json"))
+        };
+        let running = nights.each_ref().map(|archive| accept(archive).spawn().unwrap());
+        let said =
+            running.map(|child| super::shell::read_json(&child.wait_with_output().unwrap().stdout));
+        let text = fs::read_to_string(shell.path("known.toml")).unwrap();
+        let known = &text.parse::<toml::Table>().unwrap()["known"];
+        let accepted: Vec<_> =
+            said.iter().flat_map(|json| json["accepted"].as_array().unwrap()).collect();
+        assert!(
+            accepted.len() >= nights.len() && known.as_array().unwrap().len() == accepted.len(),
+            "{text}"
+        );
+        assert_eq!(text.contains("# Ours."), old.is_some(), "{text}");
+    }
+}
+
+#[test]
 fn a_night_only_blames_the_setting_that_has_changed() {
     for (option, cause) in
         [("--write-back false", "write_back"), ("--set durability=ack-before-sync", "durability")]

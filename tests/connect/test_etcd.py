@@ -1,5 +1,7 @@
 """etcd 3.7 with its default settings, and what holds for clusters of all systems."""
 
+import itertools
+import json
 import signal
 import subprocess
 import sys
@@ -191,3 +193,17 @@ def test_another_build_is_started_and_named(selection, tmp_path):
     assert done.returncode == 0, done
     assert "etcd 3.7." in done.stdout
     assert '"etcd-version":"3.7.' in next(tmp_path.glob("store/*/log/n1.log")).read_text()
+
+
+def test_faults_of_different_kinds_take_turns_unless_the_workload_lets_them_overlap(cluster):
+    def most_at_once(workload):
+        run = cluster.test(f"{USER}n1", faults=["kill", "pause", "partition"], workload=workload)
+        assert run.verdict["verdict"] == "valid", run
+        events = map(json.loads, (run.folder / "history.jsonl").read_text().splitlines())
+        steps = [event["f"] for event in events if event["process"] == "nemesis"]
+        begins = {"crash", "kill", "pause", "partition", "start-partition"}
+        assert len(begins & set(steps)) == 3, steps
+        return max(itertools.accumulate(1 if step in begins else -1 for step in steps))
+
+    assert most_at_once("") == 1
+    assert any(most_at_once("overlap = true") > 1 for _ in range(3))

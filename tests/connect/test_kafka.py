@@ -238,7 +238,8 @@ CLIENTS = '[clients]\nkeys = 3\ntimeout = "3s"\n'
 
 
 def url(user: str = "app", rest: str = "n1") -> str:
-    return f"kafka://{user}:{user}{SECRET}@{rest}"
+    """Most users log in with PLAIN, and most listeners have no TLS. An option for TLS overrides the URL."""
+    return f"kafka://{user}:{user}{SECRET}@{rest}{'&' if '?' in rest else '?'}tls=false"
 
 
 @pytest.fixture(scope="module")
@@ -362,7 +363,9 @@ def test_tls(kafka: Kafka) -> None:
 @pytest.mark.parametrize(
     ("address", "problem"),
     [
-        ("kafka://app:wrong@n1", "rejects the user or the password with SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN"),
+        ("kafka://app:wrong@n1?tls=false", "the password with SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN"),
+        (f"kafka://app:app{SECRET}@n1", "the password was not sent"),
+        (f"kafka://app:app{SECRET}@n1?mechanism=PLAIN", "tls=false"),
         (url("sha256", "n1?mechanism=SCRAM-SHA-512"), "rejects the user or the password with SCRAM-SHA-512"),
         ("kafka://n1", "requires a login with"),
         (url(rest="n1:9094"), "has no SASL"),

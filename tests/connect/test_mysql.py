@@ -190,6 +190,15 @@ class TestMySql:
         assert_refused(mysql.hosts.test(url, *ca, *own, env=PASSWORD), "certificate")
         assert_refused(mysql.hosts.test(url, *ca, "--tls-skip-hostname", env=PASSWORD), "1045")
 
+    def test_without_tls_only_a_trusted_network_may_send_the_key_for_the_password(self, mysql: Servers) -> None:
+        mysql.sql("n1", "SET GLOBAL tls_version = ''; ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR")
+        try:
+            mysql.sql("n1", "FLUSH LOCAL PRIVILEGES")
+            assert_refused(mysql.hosts.test("mysql://app@n1/shop", env=PASSWORD), "the password was not sent")
+            assert_linearizable(mysql.hosts.test("mysql://app@n1/shop?ssl-mode=DISABLED", env=PASSWORD))
+        finally:
+            mysql.sql("n1", "SET GLOBAL tls_version = DEFAULT; ALTER INSTANCE RELOAD TLS")
+
     def test_sha256_password(self, mysql: Servers) -> None:
         user = "CREATE USER old IDENTIFIED WITH sha256_password BY 'secret'; GRANT ALL ON shop.* TO old"
         mysql.sql("n1", user)
@@ -261,6 +270,19 @@ class TestMariaDb:
         assert_refused(mariadb.hosts.test("mariadb://curve@n1", env=PASSWORD), "ed25519 is not supported")
         mariadb.hosts.certify("unused")
         assert_refused(mariadb.hosts.test("mariadb://app@n1/shop", "--tls-ca", "ca.pem", env=PASSWORD), "no TLS")
+
+
+def test_mariadb_gets_tls_from_a_plain_url() -> None:
+    with Hosts(1) as hosts:
+        certificate, key = hosts.certify("server")
+        key.chmod(0o644)
+        servers = Servers(hosts)
+        servers.start("n1", f"--ssl-cert={certificate}", f"--ssl-key={key}")
+        servers.sql("n1", f"{USERS} ALTER USER app REQUIRE SSL")
+        for url in ["mariadb://app@n1/shop", "mysql://app@n1/shop?ssl-mode=PREFERRED"]:
+            assert_linearizable(hosts.test(url, env=PASSWORD))
+        assert_refused(hosts.test("mariadb://app@n1/shop?ssl-mode=DISABLED", env=PASSWORD), "Access denied")
+        assert_refused(hosts.test("mariadb://app@n1/shop?ssl-mode=REQUIRED", env=PASSWORD), "--tls-ca")
 
 
 def test_a_server_that_calls_itself_tidb_is_promised_little() -> None:

@@ -21,6 +21,7 @@ host all plain all password
 host all old all md5
 hostssl all certified all cert
 host all kerberos all gss
+hostnossl all unencrypted all trust
 host all app,watcher all scram-sha-256
 """
 USERS = f"""
@@ -30,6 +31,7 @@ CREATE USER watcher PASSWORD '{PASSWORD}' IN ROLE app, pg_monitor;
 CREATE USER trusted IN ROLE app;
 CREATE USER plain PASSWORD '{PASSWORD}' IN ROLE app;
 CREATE USER certified IN ROLE app;
+CREATE USER unencrypted IN ROLE app;
 SET password_encryption = md5;
 CREATE USER old PASSWORD '{PASSWORD}' IN ROLE app;
 """
@@ -282,18 +284,48 @@ def test_two_addresses_of_one_server_are_refused(single):
     assert_refused(run, "lead to the same node")
 
 
-@pytest.mark.parametrize("user", ["trusted", "plain", "old", "app"])
+@pytest.mark.parametrize("user", ["trusted", "plain", "old", "app", "unencrypted"])
 def test_logins(single, user):
     run = single.test(f"postgres://{single.host('n1')}", env={**LOGIN, "PGUSER": user, "PGDATABASE": "shop"})
     assert_kept(run)
     assert is_clean(single)
 
 
+@pytest.mark.parametrize(
+    ("query", "env", "is_encrypted"),
+    [
+        ("", {}, True),
+        ("?sslmode=prefer", {}, True),
+        ("?sslmode=allow", {}, True),
+        ("?sslmode=disable", {}, False),
+        ("", {"PGSSLMODE": "disable"}, False),
+        ("?ssl=true", {"PGSSLMODE": "disable", "PGSSLROOTCERT": "ca.pem"}, True),
+    ],
+)
+def test_a_plain_url_gets_tls_if_the_server_has_it(single, query, env, is_encrypted):
+    check = f"SELECT 1 / (ssl = {is_encrypted})::int FROM pg_stat_ssl WHERE pid = pg_backend_pid()"
+    assert_kept(single.test(f"postgresql://plain@n1/shop{query}", workload=own_sql(session=check), env=LOGIN | env))
+
+
+def test_a_plain_password_only_goes_without_tls_if_that_is_turned_off(cluster):
+    url = "postgresql://plain@n1/shop?members=listed"
+    for query in ["", "&sslmode=prefer", "&sslmode=allow"]:
+        assert_refused(cluster.test(url + query, env=LOGIN), "the password was not sent")
+    assert_kept(cluster.test(f"{url}&sslmode=disable", env=LOGIN))
+
+
+def test_the_authorities_of_libpq_are_trusted_and_no_others(single):
+    url = "postgresql://app@[fd00:91::9]/shop?sslmode=verify-ca"
+    single.write("home/.postgresql/root.crt", (single.dir / "ca.pem").read_text())
+    assert_kept(single.test(url, env={**LOGIN, "HOME": str(single.dir / "home")}))
+    assert_refused(single.test(url, env={**LOGIN, "HOME": str(single.dir)}), "--tls-ca")
+
+
 def test_tls(single):
     url = "postgresql://certified@n1/shop"
     files = {"PGSSLROOTCERT": "ca.pem", "PGSSLCERT": "certified.pem", "PGSSLKEY": "certified.key"}
     assert_kept(single.test(url, env={"PGSSLMODE": "verify-full", **files}))
-    assert_refused(single.test(url), "no pg_hba.conf entry")
+    assert_refused(single.test(url), "requires a valid client certificate")
     assert_refused(single.test(url, "--tls-ca", "ca.pem"), "requires a valid client certificate")
     unnamed = ("postgresql://app@[fd00:91::9]/shop", "--tls-ca", "ca.pem")
     assert_refused(single.test(*unnamed, env=LOGIN), "--tls-skip-hostname")

@@ -2,9 +2,11 @@
 
 import json
 import os
+import random
 import re
 import subprocess
 import sys
+from contextlib import contextmanager
 
 import pytest
 import test_mongodb
@@ -409,3 +411,135 @@ def test_the_room_of_nats_is_that_of_the_account():
         called = hosts.quorate("compare", "--connect", test_nats.URL, "--preload", "20k", "--value-size", "1k")
         assert called.code == 254, called
         assert "the load does not fit" in called.text
+
+
+# Writes every 10 ms until its input ends, and then prints how many writes have succeeded, and the other answers.
+APPLICATION = r"""
+import http.client, json, select, socket, sys
+def etcd():
+    server = http.client.HTTPConnection("n1", 2379)
+    while True:
+        server.request("POST", "/v3/kv/put", '{"key": "YXBw", "value": "MQ=="}')
+        yield server.getresponse().read().decode()
+def nats():
+    server = socket.create_connection(("n1", 4222)).makefile("rw", newline="")
+    server.write('CONNECT {"verbose":false,"user":"app","pass":"secret"}\r\nSUB _INBOX.app 1\r\n')
+    while True:
+        server.write("PONG\r\nPUB heartbeats _INBOX.app 1\r\n1\r\n")
+        server.flush()
+        while not next(server).startswith("MSG"):
+            pass
+        yield next(server)
+answers = []
+for answer in globals()[sys.argv[1]]():
+    answers.append(answer)
+    if select.select([sys.stdin], [], [], 0.01)[0]:
+        break
+refused = [answer for answer in answers if "error" in answer]
+print(json.dumps([len(answers) - len(refused), refused]))
+"""
+
+# Fills etcd with records that stay, between heartbeats that are overwritten, until its file has this size.
+SCATTER = """
+import base64, json, sys, time, urllib.request
+def call(path, **body):
+    return json.load(urllib.request.urlopen(f"http://n1:2379/v3/{path}", json.dumps(body).encode()))
+text = lambda value: base64.b64encode(value.encode()).decode()
+size = lambda: int(call("maintenance/status")["dbSize"])
+while size() < int(sys.argv[1]):
+    keys = [f"records/{time.time()}/{n}" if n % 24 < 6 else f"heartbeats/{n}" for n in range(120)]
+    puts = [{"request_put": {"key": text(key), "value": text("x" * 1000)}} for key in keys]
+    revision = call("kv/txn", success=puts)["header"]["revision"]
+    time.sleep(0.12 if size() > 0.8 * int(sys.argv[1]) else 0)
+call("kv/compaction", revision=revision, physical=True)
+for _ in range(3):
+    call("kv/put", key=text("app"))
+    time.sleep(0.15)
+"""
+
+# Publishes so many messages of 100 kB to the stream `orders`.
+ORDERS = r"""
+import socket, sys
+server = socket.create_connection(("n1", 4222)).makefile("rw", newline="")
+server.write('CONNECT {"verbose":false,"user":"app","pass":"secret"}\r\nSUB _INBOX.fill 1\r\n')
+for _ in range(int(sys.argv[1])):
+    server.write(f"PUB orders _INBOX.fill 100000\r\n{'x' * 100000}\r\n")
+    server.flush()
+    while not next(server).startswith("MSG"):
+        pass
+    assert "error" not in next(server)
+"""
+SHOP = "accounts { SHOP { jetstream: enabled, users: [{ user: app, password: secret }] } }"
+VALUE_SIZES = [100, 1000, 2100, 4000, 9000, 16_000, 64_000, 130_000, 256_000, 512_000]
+
+
+@contextmanager
+def writing(hosts, store):
+    """An application writes all the while, and none of its writes may be refused."""
+    command = hosts.command([sys.executable, "-c", APPLICATION, store])
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as application:
+        yield
+        written, refused = json.loads(application.communicate()[0])
+    assert (written > 0, refused[:3]) == (True, [])
+
+
+def preloads(draw, least, most):
+    """For each size of values, a preload of few bytes in all, and one of many."""
+    for size in VALUE_SIZES:
+        for total in (draw.uniform(least, 2 * least), draw.uniform(most / 4, most)):
+            keys = max(1, int(total / (size + 200)))
+            yield f"compare --preload {keys} --value-size {size} --keys 1 --rate 2 --duration 1s --rounds 1"
+
+
+def is_accepted(called):
+    # So short a comparison may be inconclusive.
+    assert called.code in (0, 1, 2) or "nothing was written" in called.text, called
+    return called.code != 254
+
+
+def test_an_application_goes_on_writing_to_an_etcd_that_is_compacted_but_nearly_full():
+    draw, quota, accepted = random.Random(1), 64 << 20, []
+    for line in preloads(draw, 200_000, 24 << 20):
+        with Hosts(1) as hosts:
+            etcd = Etcd(hosts, "--quota-backend-bytes", quota)
+            hosts.run([sys.executable, "-c", SCATTER, int(quota * draw.uniform(0.8, 0.92))])
+            before = etcd.used()
+            with writing(hosts, "etcd"):
+                plan = quorate(hosts, etcd.url, f"{line} --dry-run")
+                accepted.append(is_accepted(quorate(hosts, etcd.url, line)))
+            print(f"{line}: accepted: {accepted[-1]}; the file grew from {before} to {etcd.used()}")
+            assert (plan.code == 0, etcd.ask("alarm", "list")) == (accepted[-1], "")
+    assert len(accepted) == 20
+    assert 5 <= sum(accepted) <= 15
+
+
+@pytest.mark.parametrize(("nodes", "query"), [(1, ""), (1, "?http_port=8222"), (3, "")])
+def test_an_application_goes_on_writing_to_a_nats_with_a_small_limit_of_the_server(nodes, query):
+    with Hosts(nodes) as hosts:
+        for node in hosts.nodes:
+            routes = test_nats.ROUTES if nodes > 1 else ""
+            test_nats.start(hosts, node, f"http_port: 8222\n{routes}\n{SHOP}", "max_file_store: 16MB")
+        for stream in ("orders", "heartbeats"):
+            test_nats.create(hosts, stream, nodes)
+        hosts.run([sys.executable, "-c", ORDERS, 60])
+        with writing(hosts, "nats"):
+            lines = preloads(random.Random(nodes), 200_000, 32 << 20)
+            accepted = [is_accepted(quorate(hosts, test_nats.URL + query, line)) for line in lines]
+        assert len(accepted) == 20
+        assert 5 <= sum(accepted) <= 15
+        assert test_nats.streams(hosts) == ["heartbeats", "orders"]
+
+
+def test_the_first_refusal_of_a_store_that_hides_its_room_stops_the_load():
+    """Another account has nearly filled the server, and nothing tells that to an ordinary user."""
+    accounts = SHOP.replace(
+        "{ SHOP", "{ TEST { jetstream: enabled, users: [{ user: tester, password: secret }] }, SHOP"
+    )
+    with Hosts(1) as hosts:
+        test_nats.start(hosts, "n1", accounts, "max_file_store: 16MB")
+        test_nats.create(hosts, "orders", 1)
+        hosts.run([sys.executable, "-c", ORDERS, 150])
+        called = quorate(hosts, "nats://tester:secret@n1", "compare --preload 300 --value-size 16k --duration 1s")
+        assert called.code == 254, called
+        assert 'refused a write for lack of room: "insufficient resources (10023)"' in called.text, called
+        hosts.run([sys.executable, "-c", ORDERS, 10])

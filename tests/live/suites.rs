@@ -196,6 +196,43 @@ fn a_fault_of_the_file_reveals_lost_writes_and_a_forbidden_line_has_its_context(
     }
 }
 
+#[test]
+fn what_commands_put_into_the_background_lasts_through_the_run_and_never_longer() {
+    if !is_possible() {
+        return;
+    }
+    // These leave their shell, their process group and their environment.
+    let detach = "sleep 600 & (setsid env -i sleep 600 > /dev/null 2>&1 &)";
+    let more = format!(
+        "init = 'sleep 600 & echo $! > helper; {detach}'\n\
+         faults.noise.start = 'kill -0 $(cat helper) && {{ {detach}; touch faulted; }}'\n\
+         rule.command = '''{detach}; touch judging; sleep $PAUSE; echo '{{\"verdict\": \"valid\"}}' '''\n\
+         [[nemesis]]\nfault = 'noise'\ninterval = '100ms'\nduration = '200ms'"
+    );
+    for killed_at in [None, Some("faulted"), Some("judging")] {
+        let shell = store(&OFFERS[7..8], false, &more);
+        let text = fs::read_to_string(shell.path("w.toml")).unwrap();
+        shell.write(
+            "w.toml",
+            text.replace("client = '", &format!("client = '{{ {detach}; }} > /dev/null; ")),
+        );
+        let mut command = shell.command("run w.toml --rate 200");
+        let mut run =
+            command.env("PAUSE", if killed_at.is_some() { "600" } else { "0" }).spawn().unwrap();
+        if let Some(file) = killed_at {
+            while !shell.path(file).exists() && run.try_wait().unwrap().is_none() {
+                std::thread::sleep(std::time::Duration::from_millis(5));
+            }
+            run.kill().unwrap();
+        }
+        let status = run.wait().unwrap();
+        assert_eq!(status.code(), killed_at.is_none().then_some(0), "{:?}", run.wait_with_output());
+        assert!(shell.path("faulted").exists());
+        assert_nothing_runs_in(&shell.path(""));
+        shell.quorate("doctor");
+    }
+}
+
 /// They take longer, or depend on how much the machine gets done in a second.
 mod slow {
     use super::{OFFERS, assert_twins, fs, gateway, is_possible, read_json, store, with_flaw};

@@ -80,7 +80,7 @@ fn the_urls_of_applications_are_understood() {
     for (url, recorded) in [
         ("jdbc:postgresql://a/db?user=app&password=secret", "postgresql://app@a/db"),
         ("postgresql+psycopg2://app:secret@a/db", "postgresql://app@a/db"),
-        ("nats://app:secret@a:1,nats://app:secret@b:2", "nats://app@a:1,b:2"),
+        ("nats://app:secret@a:1,nats://app:secret@b:2", "nats://app:${QUORATE_PASSWORD}@a:1,b:2"),
     ] {
         let existing = Existing::parse(url).expect(url);
         assert_eq!(existing.url, recorded);

@@ -20,7 +20,6 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{MILLISECOND, Nanos, parse_duration};
 use quorate_knowledge::guarantee::Missed;
 use quorate_knowledge::topology::Domain;
-use quorate_output::report::entry;
 use quorate_platform::leftovers::TempDir;
 use quorate_runs::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
 use quorate_runs::campaigns::torture::Shard;
@@ -37,7 +36,7 @@ use super::number::{number, number_in};
 use super::output::{CiArgs, OutputArgs};
 use super::requirements::{SafetyArgs, share};
 use super::run::this_program;
-use super::{Exit, find_named, print, reach};
+use super::{Exit, find_named};
 
 pub(super) use self::calibration::is_node_model;
 pub(super) use calibration::Calibration;
@@ -387,8 +386,7 @@ impl CompareArgs {
         }
         self.split(&mut plan)?;
         // Without the rule of its database, a verdict on a real cluster would be a guess.
-        let is_unknown =
-            plan.is_real() && !self.dry_run && plan.rows.iter().any(|row| row.answer.is_none());
+        let is_unknown = plan.is_real() && plan.rows.iter().any(|row| row.answer.is_none());
         if is_unknown && !plan.demands.stated.is_empty()
             || plan.is_real() && plan.requirements().zones.contains(&Domain::Rack)
         {
@@ -466,8 +464,7 @@ impl CompareArgs {
     fn scenarios(&self, plan: &Benchmark, is_long: bool) -> Result<Vec<Scenario>> {
         let sizes = || plan.rows.iter().map(|row| row.workload.config.n);
         // The members of a cluster are only known once it is discovered.
-        let is_existing = plan.rows.iter().any(|row| row.workload.target.is_existing());
-        let has_links = sizes().any(|n| n > 1) || self.dry_run && is_existing;
+        let has_links = sizes().any(|n| n > 1);
         if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
             bail!("a single node has no links to break; expected --nemesis healthy, or more nodes");
         }
@@ -492,15 +489,5 @@ fn has_settings(row: &Row) -> bool {
 pub(super) fn compare(args: &CompareArgs) -> Result<Exit> {
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
     let plan = args.plan(scratch.path())?;
-    let existing = plan.rows.first().and_then(|row| row.workload.existing().cloned());
-    let exit = session::run(args, plan)?;
-    if args.dry_run
-        && args.has_faults()
-        && let Some(existing) = &existing
-    {
-        let mut text = String::new();
-        entry(&mut text, "faults reach", &reach::planned(existing));
-        print(&text)?;
-    }
-    Ok(exit)
+    session::run(args, plan)
 }

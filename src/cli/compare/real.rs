@@ -267,9 +267,8 @@ impl CompareArgs {
         // Whatever is wrong without the cluster is found before it is contacted.
         let mut rows = self.rows_of(&file, &plain, latencies, 0)?;
         let plain = match plain.existing() {
-            Some(_) if self.dry_run => plain,
             Some(existing) => {
-                file.use_discovered(discover_for_test(existing, self.has_faults())?);
+                file.use_discovered(discover_for_test(existing, self.has_faults(), self.dry_run)?);
                 file.to_spec()?
             }
             None => plain,
@@ -282,7 +281,6 @@ impl CompareArgs {
             }
         }
         if plain.existing().is_some()
-            && !self.dry_run
             && latencies.is_some()
             && rows[0].iter().all(|row| row.model.is_none())
         {

@@ -8,9 +8,12 @@ use std::time::{Duration, Instant};
 
 use crate::cli::output::completed;
 use anyhow::{Context, Result, bail};
+use quorate_checker::Cancel;
 use quorate_harness::protocol::Setting;
 use quorate_harness::support::escape;
 use quorate_harness::support::text::NOTICE;
+use quorate_nodes::live::Testbed;
+use quorate_output::report::entry;
 use quorate_output::report::{ComparisonReport, HDR_HEADER, hdr_lines};
 use quorate_runs::answer::Rank;
 use quorate_runs::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
@@ -20,9 +23,9 @@ use quorate_runs::store;
 use quorate_runs::support::machine;
 
 use super::CompareArgs;
-use crate::cli::failure::without_passwords;
+use crate::cli::failure::without_password;
 use crate::cli::files::{Kind, OutputFile, after_verdict, is_same_file};
-use crate::cli::fit::planned_room;
+use crate::cli::fit::rehearse;
 use crate::cli::interrupt::Interrupt;
 use crate::cli::next::{Next, add_to, for_requirements};
 use crate::cli::progress::Progress;
@@ -37,7 +40,7 @@ const LOOKS: u32 = 3;
 /// That of this process.
 pub(in crate::cli) fn provenance() -> Provenance {
     let arguments = || std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
-    let words = arguments().map(|word| without_passwords(&word, std::iter::once(word.clone())));
+    let words = arguments().map(|word| without_password(&word));
     let command = words
         .fold("quorate".to_owned(), |line, word| format!("{line} {}", escape::shell_word(&word)));
     Provenance { date: store::date(store::now()), command, machine: machine::description() }
@@ -121,9 +124,17 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     let planned =
         Compared { plan, results: &nothing, regressions: None, provenance: Some(&provenance) };
     if args.dry_run {
-        let existing = plan.rows.first().and_then(|row| row.workload.existing());
-        let room = existing.map(|existing| planned_room(existing, &plan.volume()));
-        print(&(ComparisonReport(planned).plan_as_text() + &room.unwrap_or_default()))?;
+        let mut text = ComparisonReport(planned).plan_as_text();
+        let mut clusters = plan.rows.iter().filter_map(|row| row.workload.existing());
+        let Some(existing) = clusters.next() else {
+            print(&text)?;
+            return Ok(Exit::AsExpected);
+        };
+        clusters.try_for_each(|other| Testbed::check_settings(other, Cancel::NEVER))?;
+        if args.has_faults() {
+            entry(&mut text, "faults reach", &crate::cli::reach::members(existing));
+        }
+        rehearse(existing, &plan.volume(), &|room| print(&format!("{text}{room}")))?;
         return Ok(Exit::AsExpected);
     }
     // If this shard is killed, the merge can tell.

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use clap::builder::{PathBufValueParser, TypedValueParser};
-use quorate_harness::support::escape;
+use quorate_harness::support::{escape, text};
 use quorate_runs::store::replace;
 use quorate_runs::support::extra;
 
@@ -188,7 +188,30 @@ pub(super) fn write_new(path: &Path, text: &str) -> Result<()> {
     write_to(File::create_new(path), path, &|out| out.write_all(text.as_bytes()))
 }
 
-/// Rewrites a file that the user has told the command to change, as with `--force` or `--accept-all`.
+/// Changes a file that other commands may change at the same time. A missing file counts as empty. Returns its new text.
+pub(super) fn update(path: &Path, change: impl FnOnce(&str) -> Result<String>) -> Result<String> {
+    let cannot = || format!("cannot write {}", path.display());
+    // Whoever had the lock before has replaced the file, so this one may have locked a file that is gone.
+    let (_lock, is_new) = loop {
+        let is_new = !path.exists();
+        let file = File::options().append(true).create(true).open(path).with_context(cannot)?;
+        file.lock().with_context(cannot)?;
+        let locked = file.metadata().with_context(cannot)?;
+        if path.metadata().is_ok_and(|now| (now.dev(), now.ino()) == (locked.dev(), locked.ino())) {
+            break (file, is_new && locked.len() == 0);
+        }
+    };
+    let old = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let new = change(&old);
+    match &new {
+        Ok(new) if *new != old => edit(path, new)?,
+        _ if is_new && !path.is_symlink() => fs::remove_file(path).with_context(cannot)?,
+        _ => {}
+    }
+    new
+}
+
+/// Rewrites a file that the user has told the command to change, as with `--force`.
 pub(super) fn edit(path: &Path, text: &str) -> Result<()> {
     write_atomically(path, &|out| out.write_all(text.as_bytes()))
 }

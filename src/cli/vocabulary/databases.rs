@@ -16,19 +16,6 @@ use crate::cli::workloads::load;
 const OF_A_DATABASE: [&str; 3] = ["explain", "recommend", "init"];
 /// The options that name a real cluster, or files that describe one.
 const CLUSTERS: [&str; 5] = ["system", "connect", "compose", "kubernetes", "from"];
-/// Options that describe a cluster, so that it is not one that runs.
-const OF_A_MODEL: [&str; 10] = [
-    "n",
-    "nodes",
-    "rf",
-    "replicas",
-    "standbys",
-    "racks",
-    "zones",
-    "node",
-    "controllers",
-    "sentinels",
-];
 /// Values of --consistency that are models, even if a database also has a level of that name.
 const MODELS: [&str; 4] = ["linearizable", "serializable", "eventual", "none"];
 
@@ -73,21 +60,11 @@ fn describes_cluster(path: &Path) -> bool {
 fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
     let (path, name, is_database) =
         (Path::new(text), text.split('@').next()?, System::named(text).is_some());
-    // The name of a database only selects an example for those who have started its containers.
-    let is_meant = |it: &BuiltIn| {
-        !is_database
-            || !line.takes("like")
-            || line.has(&["dry-run", "commands"])
-            || !line.has(&OF_A_MODEL) && !it.lacks_cluster()
-    };
-    let is_workload = BuiltIn::named(text).iter().any(is_meant);
+    // The name of a database means that database. The example of the same name has a folder, as in `existing/redis`.
+    let means_database = is_database && line.takes("like");
+    let is_workload = !BuiltIn::named(text).is_empty() && !means_database;
     if text.contains("://") && !path.exists() {
         return Some("connect");
-    }
-    if is_workload && is_database && line.takes("system") && line.takes("like") && !path.is_file() {
-        quorate_harness::support::text::warn_once(&format!(
-            "{text} is the name of a built-in workload; --like {text} simulates the database, and --system {text} starts it"
-        ));
     }
     match () {
         () if is_workload && line.name() != "prove"

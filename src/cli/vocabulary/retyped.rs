@@ -9,7 +9,7 @@ use quorate_knowledge::databases::settings::{STYLE, System};
 
 use super::line::{Line, Word, option_of};
 use super::translate;
-use crate::cli::failure::without_passwords;
+use crate::cli::failure::without_password;
 use crate::cli::{Cli, Command, grammar, help};
 
 /// The options on which the meaning of others depends.
@@ -231,8 +231,10 @@ impl fmt::Display for Retyped {
             _ => word.arguments(),
         };
         write!(f, "quorate {}", self.0.name())?;
-        self.0.words.iter().flat_map(apart).try_for_each(|it| {
-            write!(f, " {}", shell_word(without_passwords(&it, [it.clone()].into_iter())))
-        })
+        self.0
+            .words
+            .iter()
+            .flat_map(apart)
+            .try_for_each(|it| write!(f, " {}", shell_word(without_password(&it))))
     }
 }

@@ -31,7 +31,9 @@ async fn nodetool(cluster: &Cluster, node: NodeId, arguments: &str) -> io::Resul
         .args(["-h", &cluster.node(node).ip.to_string()])
         .args(arguments.split(' '))
         .process_group(0);
-    complete(command, &format!("nodetool {arguments}")).await.map_err(io::Error::other)
+    complete(command, cluster.node(node), &format!("nodetool {arguments}"))
+        .await
+        .map_err(io::Error::other)
 }
 
 /// The replicas of each register now.

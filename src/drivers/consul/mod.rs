@@ -18,6 +18,7 @@ use quorate_harness::protocol::{Key, NodeId, Object, Value};
 use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
+use quorate_knowledge::cluster::full::quoting_lack_of_room;
 use quorate_knowledge::cluster::http::{Answer, Http, NoAnswer};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{View, host_and_port};
@@ -249,6 +250,7 @@ impl TestData for Consul {
             updated!(Dialect {
                 variables: &[
                     ("CONSUL_HTTP_TOKEN", "password"),
+                    ("CONSUL_HTTP_SSL", "tls"),
                     ("CONSUL_CACERT", "sslrootcert"),
                     ("CONSUL_CLIENT_CERT", "sslcert"),
                     ("CONSUL_CLIENT_KEY", "sslkey"),
@@ -449,7 +451,7 @@ fn error(answer: &Answer) -> Response {
         definite if FACTS.errors.iter().any(|error| error.pattern == definite) => definite,
         _ => said.trim(),
     };
-    Response::Error(KnownError::with_message(FACTS.errors, said))
+    Response::Error(quoting_lack_of_room(KnownError::with_message(FACTS.errors, said), said))
 }
 
 #[cfg(test)]

@@ -224,6 +224,7 @@ impl TestData for Etcd {
             updated!(Dialect {
                 variables: &[
                     ("ETCDCTL_PASSWORD", "password"),
+                    ("ETCDCTL_INSECURE_TRANSPORT", "plaintext"),
                     ("ETCDCTL_CACERT", "sslrootcert"),
                     ("ETCDCTL_CERT", "sslcert"),
                     ("ETCDCTL_KEY", "sslkey"),
@@ -258,7 +259,7 @@ impl TestData for Etcd {
     }
 
     fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
-        Some(room::gauge(cluster.node(node).endpoint(CLIENTS)))
+        Some(room::gauge(cluster.node(node).endpoint(CLIENTS), cluster.spec().clients.value_size))
     }
 
     fn remove(

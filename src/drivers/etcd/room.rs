@@ -17,17 +17,32 @@ const REVISION_BYTES: u64 = 100;
 const FIXED_BYTES: u64 = 128 << 10;
 const NO_SPACE: &str = "NOSPACE";
 
-/// The space that a load takes. Every revision stays until the operator compacts the history, even if its key is removed.
-pub(super) fn footprint(volume: &Volume) -> u64 {
-    // Pages are not filled completely: a value of 1,000 bytes takes about 1,450.
-    let write = (volume.value_size + REVISION_BYTES) * 3 / 2;
-    let deletions = volume.keys.saturating_mul(REVISION_BYTES);
-    let once = volume.writes.saturating_mul(write).saturating_add(deletions);
-    once.saturating_mul(volume.repetitions).saturating_add(FIXED_BYTES)
+/// The database of a member consists of pages of this size.
+const PAGE_BYTES: u64 = 4096;
+/// So many large values fit into what one write copies, and what earlier copies leave unused.
+const COPIED_VALUES: u64 = 16;
+
+/// The bytes of the smallest leaf of the database, which has two revisions.
+fn leaf_bytes(value_size: u64) -> u64 {
+    2 * (value_size + REVISION_BYTES)
 }
 
-pub(super) fn gauge(server: Endpoint) -> Box<dyn Gauge> {
-    Box::new(Space { server, http: None, quota: None })
+/// The space that a load takes. Every revision stays until the operator compacts the history, even if its key is removed.
+pub(super) fn footprint(volume: &Volume) -> u64 {
+    // Pages are not filled completely: a value of 1,000 bytes takes about 1,450, and one of 2,000 a whole page.
+    let mut write = (volume.value_size + REVISION_BYTES) * 3 / 2;
+    if leaf_bytes(volume.value_size) > PAGE_BYTES {
+        write = write.max(leaf_bytes(volume.value_size).next_multiple_of(PAGE_BYTES) / 2);
+    }
+    let deletions = volume.keys.saturating_mul(REVISION_BYTES);
+    let once = volume.writes.saturating_mul(write).saturating_add(deletions);
+    let fixed = FIXED_BYTES + COPIED_VALUES * volume.value_size;
+    once.saturating_mul(volume.repetitions).saturating_add(fixed)
+}
+
+pub(super) fn gauge(server: Endpoint, value_size: usize) -> Box<dyn Gauge> {
+    let fits_free_pages = leaf_bytes(value_size as u64) <= PAGE_BYTES;
+    Box::new(Space { server, http: None, quota: None, fits_free_pages, first_file: None })
 }
 
 struct Space {
@@ -35,6 +50,11 @@ struct Space {
     http: Option<Http>,
     /// From an earlier reading. It spares the member the rendering of all its metrics.
     quota: Option<u64>,
+    /// Whether the values can use the pages that a compaction has freed. These are scattered, and a larger leaf needs
+    /// pages in a row, so it extends the file.
+    fits_free_pages: bool,
+    /// The size of the file at the first reading.
+    first_file: Option<u64>,
 }
 
 /// The size of the database of a member, in bytes.
@@ -66,7 +86,9 @@ impl Gauge for Space {
             };
             (self.http, self.quota) = (Some(http), Some(sizes.quota));
             let alarm = alarms.contains(NO_SPACE).then_some(NO_SPACE);
-            Ok(Room { limit: sizes.limit(), evicted_keys: 0, alarm })
+            let first_file = *self.first_file.get_or_insert(sizes.file);
+            let limit = sizes.limit(self.fits_free_pages, first_file);
+            Ok(Room { limit, evicted_keys: 0, alarm })
         })
     }
 
@@ -101,11 +123,14 @@ impl Sizes {
         })
     }
 
-    fn limit(&self) -> Option<Limit> {
+    fn limit(&self, fits_free_pages: bool, first_file: u64) -> Option<Limit> {
         // The alarm depends on the size of the file. Free pages are of no use once a large request would exceed the quota.
         const REQUEST_BYTES_MAX: u64 = 3 << 19;
         let is_file_full = self.file + REQUEST_BYTES_MAX >= self.quota;
-        let used = if is_file_full { self.file } else { self.in_use };
+        // A file that has grown halfway to the quota shows that writes do not get the free pages.
+        let is_growing = self.file > first_file.midpoint(self.quota);
+        let used =
+            if fits_free_pages && !is_file_full && !is_growing { self.in_use } else { self.file };
         (self.quota > 0).then(|| Limit {
             name: "quota-backend-bytes",
             bytes: self.quota,

@@ -146,7 +146,14 @@ fn known(code: &str) -> Response {
 
 /// The meaning of an error code, given whether the broker has appended the record.
 fn error(code: i16, is_appended: bool) -> Response {
+    /// Kafka does not say what is wrong with the disk.
+    const STORAGE_ERROR: i16 = 56;
     let error = KnownError::with_code(ERRORS, &code.to_string());
+    if code == STORAGE_ERROR && !is_appended {
+        return Response::Error(
+            error.with_text("KAFKA_STORAGE_ERROR (56): the disk is full, or has failed"),
+        );
+    }
     if is_appended && (error.is_definite || *error == KnownError::UNKNOWN) {
         return known(APPENDED);
     }

@@ -9,7 +9,7 @@ use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
 use quorate_harness::updated;
-use quorate_knowledge::cluster::endpoint::{Endpoint, Login};
+use quorate_knowledge::cluster::endpoint::{Endpoint, Login, exposed_password};
 use quorate_knowledge::databases::live::{Dialect, UrlOption};
 
 use super::session::{NO_ERROR, Session, check, text};
@@ -41,6 +41,8 @@ enum Attempt {
     Rejected,
     /// The listener only has these other mechanisms.
     Offers(Vec<String>),
+    /// The mechanism would send the password itself, without TLS.
+    Withheld,
 }
 
 /// Connects, and logs in if the URL has a user. Brokers keep the passwords of each mechanism apart, so all that the
@@ -72,6 +74,13 @@ pub(super) async fn open(to: Endpoint) -> io::Result<Session> {
             }
             Attempt::Rejected => rejected.push(mechanism),
             Attempt::Offers(all) => offered = Some(all),
+            Attempt::Withheld => {
+                let mut why = "PLAIN sends it in plain text".to_owned();
+                if !rejected.is_empty() {
+                    why += &format!(" (the broker rejects the login with {})", list(&rejected));
+                }
+                return Err(exposed_password(&why, "tls=false"));
+            }
         }
     }
     if rejected.is_empty() {
@@ -103,6 +112,7 @@ async fn attempt(
     }
     let hash = [Hash::Sha256, Hash::Sha512].into_iter().find(|hash| hash.mechanism() == mechanism);
     let is_accepted = match hash {
+        None if !to.is_encrypted() && !to.is_tls_off() => return Ok(Attempt::Withheld),
         None => exchange(&mut session, format!("\0{user}\0{password}")).await?.is_some(),
         Some(hash) => prove(&mut session, Scram::new(hash, user, password)?).await?,
     };

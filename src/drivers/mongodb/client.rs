@@ -10,6 +10,7 @@ use quorate_harness::client::{
 };
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::NodeId;
+use quorate_knowledge::cluster::full::quoting_lack_of_room;
 use quorate_knowledge::databases::live::Cluster;
 
 use super::concerns::Concerns;
@@ -198,7 +199,8 @@ fn response(action: Action, reply: &Document) -> Response {
         return error(WRITE_CONCERN);
     }
     if let Some(failure) = Failure::of(reply) {
-        return error(&failure.code.to_string());
+        let in_table = KnownError::with_code(ERRORS, &failure.code.to_string());
+        return Response::Error(quoting_lack_of_room(in_table, &failure.to_string()));
     }
     let changed = |counts: &Document| number(counts, "n");
     let response = match action {

@@ -9,7 +9,7 @@ use mysql_common::io::ParseBuf;
 use mysql_common::packets::{
     AuthPlugin, AuthSwitchRequest, HandshakePacket, HandshakeResponse, SslRequest,
 };
-use quorate_knowledge::cluster::endpoint::Endpoint;
+use quorate_knowledge::cluster::endpoint::{Endpoint, exposed_password};
 
 use super::connection::{Connection, END, ERROR, OK, PACKET_BYTES_MAX, ServerError, serialized};
 
@@ -27,6 +27,15 @@ struct Secret<'a> {
     password: &'a str,
     nonce: Vec<u8>,
     is_encrypted: bool,
+    /// Whether the password may be encrypted with whichever key the other end sends.
+    may_expose: bool,
+}
+
+impl Secret<'_> {
+    /// Both plugins with SHA-256 only get a longer challenge than one byte of status if that is the server's public key.
+    fn is_exposed_by(&self, challenge: &[u8]) -> bool {
+        challenge.len() > 1 && !self.is_encrypted && !self.may_expose && !self.password.is_empty()
+    }
 }
 
 impl Context for &Secret<'_> {
@@ -68,20 +77,29 @@ impl Connection {
             .map_err(|_| io::Error::new(ErrorKind::InvalidData, "the greeting is not MySQL's"))?;
         let mut capabilities = CAPABILITIES;
         capabilities.set(CapabilityFlags::CLIENT_CONNECT_WITH_DB, database.is_some());
-        if to.is_encrypted() {
-            if !greeting.capabilities().contains(CapabilityFlags::CLIENT_SSL) {
-                return Err(io::Error::new(ErrorKind::Unsupported, "the server has no TLS"));
-            }
+        let has_tls = greeting.capabilities().contains(CapabilityFlags::CLIENT_SSL);
+        if to.is_encrypted() && !has_tls {
+            return Err(io::Error::new(ErrorKind::Unsupported, "the server has no TLS"));
+        }
+        let is_encrypted = has_tls && to.asks_for_tls();
+        if is_encrypted {
             capabilities |= CapabilityFlags::CLIENT_SSL;
             let collation = CollationId::UTF8MB4_GENERAL_CI as u8;
             let request = SslRequest::new(capabilities, PACKET_BYTES_MAX, collation);
             connection.send(&serialized(&request)).await?;
-            connection = connection.encrypted(to).await?;
+            connection = connection.encrypted(to).await.map_err(|error| match error.kind() {
+                ErrorKind::InvalidData if !to.is_encrypted() => io::Error::new(
+                    error.kind(),
+                    format!("{error}; expected TLS 1.2 or later, or ssl-mode=DISABLED in the URL"),
+                ),
+                _ => error,
+            })?;
         }
         let secret = Secret {
             password: login.map_or("", |login| login.password.as_str()),
             nonce: greeting.nonce(),
-            is_encrypted: to.is_encrypted(),
+            is_encrypted,
+            may_expose: to.is_tls_off(),
         };
         // The greeting only guesses the user's plugin. The server switches to the right one.
         let guess = greeting.auth_plugin().filter(|name| *name == AuthPlugin::CachingSha2Password);
@@ -112,6 +130,11 @@ impl Connection {
             let packet = self.receive().await?;
             let response = match packet.as_slice() {
                 [OK, ..] => return Ok(()),
+                // An impostor would send its own key. MySQL's client needs --get-server-public-key for this, too.
+                [MORE_DATA, challenge @ ..] if secret.is_exposed_by(challenge) => {
+                    let why = "this login encrypts it with a key that any impostor could send";
+                    return Err(exposed_password(why, "ssl-mode=DISABLED"));
+                }
                 [MORE_DATA, challenge @ ..] => respond(&mut plugin, &secret, challenge)?,
                 [END] => return supported(&AuthPlugin::MysqlOldPassword).map(drop),
                 [END, ..] => {

@@ -114,7 +114,11 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
 }
 
 /// What the monitoring port tells about JetStream; null unless the URL names that port, and the same server answers.
-async fn status(to: &Endpoint, info: &Json, notes: &mut Vec<String>) -> io::Result<Json> {
+pub(super) async fn status(
+    to: &Endpoint,
+    info: &Json,
+    notes: &mut Vec<String>,
+) -> io::Result<Json> {
     let Some(port) = to.access.option(HTTP_PORT) else { return Ok(Json::Null) };
     let port: u16 = port.parse().map_err(|_| {
         io::Error::new(

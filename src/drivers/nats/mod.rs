@@ -29,7 +29,7 @@ use quorate_knowledge::databases::live::capabilities::{
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
-use quorate_knowledge::databases::live::room::{Gauge, Volume};
+use quorate_knowledge::databases::live::room::Gauge;
 use quorate_knowledge::databases::live::{
     AnyClient, Cluster, DataLossHazard, Dialect, Modes, Pending, Removed, Role, Service, Start,
     TestData, UrlOption,
@@ -398,13 +398,6 @@ impl TestData for Nats {
 
     fn is_marked(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
         pending(bucket::is_marked(Arc::clone(cluster), node))
-    }
-
-    /// An account pays for each replica.
-    fn footprint(&self, volume: &Volume, spec: &ClusterSpec) -> u64 {
-        volume
-            .usual_bytes()
-            .saturating_mul(bucket::replicas_of(spec, spec.nodes.len().max(1)) as u64)
     }
 
     fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {

@@ -7,6 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use quorate_harness::client::{Action, KnownError, Request, Response, Version, stored_value};
 use quorate_harness::protocol::{Key, NodeId, Value};
+use quorate_knowledge::cluster::full::quoting_lack_of_room;
 use quorate_knowledge::databases::live::Cluster;
 use serde_json::json;
 
@@ -192,7 +193,8 @@ impl Answer {
             (None, Some(code)) => code.to_string(),
             (None, None) => return Response::Error(&KnownError::UNKNOWN),
         };
-        Response::Error(KnownError::with_code(FACTS.errors, &code))
+        let said = self.success().err().map(|error| error.to_string()).unwrap_or_default();
+        Response::Error(quoting_lack_of_room(KnownError::with_code(FACTS.errors, &code), &said))
     }
 
     /// Interprets the response to a write.

@@ -6,6 +6,7 @@ mod describe;
 mod guarantee;
 mod internals;
 mod members;
+mod negotiation;
 mod own;
 mod patroni;
 mod read_back;

@@ -8,12 +8,14 @@ use std::time::Duration;
 use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::{Access, Endpoint, Stream};
 use quorate_knowledge::databases::live::{Dialect, UrlOption};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::AsyncReadExt as _;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::NoTlsStream;
 use tokio_postgres::{
     Client, Config, Connection, Error, NoTls, SimpleQueryMessage, SimpleQueryRow,
 };
+
+use super::negotiation::log_in;
 
 /// The URLs and variables of libpq, as far as they apply to a client that stays with one server.
 pub(super) const DIALECT: Dialect = updated!(Dialect {
@@ -41,10 +43,12 @@ pub(super) const DIALECT: Dialect = updated!(Dialect {
         ("PGCHANNELBINDING", "channel_binding"),
         ("PGGSSENCMODE", "gssencmode"),
         ("PGSSLMODE", "sslmode"),
+        ("PGREQUIRESSL", "tls"),
         ("PGSSLROOTCERT", "sslrootcert"),
         ("PGSSLCERT", "sslcert"),
         ("PGSSLKEY", "sslkey"),
     ],
+    usual_authorities: Some(".postgresql/root.crt"),
     ..Dialect::PLAIN
 });
 
@@ -52,8 +56,6 @@ pub(super) const DIALECT: Dialect = updated!(Dialect {
 pub(super) const VIA: &str = "via";
 /// The user and the database, unless the URL has others.
 const USUAL: &str = "postgres";
-/// The message `SSLRequest`: its length, and a number in place of the version of the protocol.
-const SSL_REQUEST: u64 = 8 << 32 | 0x04d2_162f;
 
 /// An open session.
 pub(super) struct Session {
@@ -68,14 +70,13 @@ impl Session {
     /// Logs in, with this `synchronous_commit` or else the server's.
     pub(super) async fn open(to: &Endpoint, commit: Option<&str>) -> io::Result<Self> {
         let opened = async {
-            let mut logged_in =
-                config(&to.access, commit).connect_raw(connect(to).await?, NoTls).await;
+            let mut logged_in = log_in(to, &config(&to.access, commit)).await?;
             // PgBouncer refuses settings in a login.
             let is_pooled = logged_in
                 .as_ref()
                 .is_err_and(|error| text(error).contains("unsupported startup parameter"));
             if is_pooled {
-                logged_in = login(&to.access).connect_raw(connect(to).await?, NoTls).await;
+                logged_in = log_in(to, &login(&to.access)).await?;
             }
             let (client, connection) = logged_in.map_err(|error| refusal(&error))?;
             let local = is_pooled.then(|| local_settings(&to.access, commit)).transpose()?;
@@ -179,24 +180,6 @@ pub(super) fn column(row: &SimpleQueryRow, index: usize) -> &str {
     row.try_get(index).ok().flatten().unwrap_or_default()
 }
 
-/// Connects, and negotiates TLS if it is required.
-async fn connect(to: &Endpoint) -> io::Result<Stream> {
-    let mut stream = to.connect_plainly().await?;
-    if to.is_encrypted() {
-        stream.write_u64(SSL_REQUEST).await?;
-        match stream.read_u8().await? {
-            b'S' => {}
-            b'N' => {
-                let problem =
-                    "the server has no TLS; expected ssl = on there, or a URL without TLS";
-                return Err(io::Error::new(ErrorKind::Unsupported, problem));
-            }
-            _ => return Err(io::Error::other("the server did not answer the request for TLS")),
-        }
-    }
-    to.encrypt(stream).await
-}
-
 /// The statements that stand in for the settings of a login, until the end of a transaction.
 fn local_settings(access: &Access, commit: Option<&str>) -> io::Result<String> {
     if access.option("options").is_some() {
@@ -272,7 +255,8 @@ fn refusal(error: &Error) -> io::Error {
     let (kind, problem) = match said.as_str() {
         "password missing" => (
             ErrorKind::PermissionDenied,
-            "the server requires a password; expected it in PGPASSWORD, or in the URL".to_owned(),
+            "the server requires a password; expected it in QUORATE_PASSWORD or PGPASSWORD"
+                .to_owned(),
         ),
         "unsupported authentication method" => (
             ErrorKind::Unsupported,
@@ -305,6 +289,8 @@ fn kind_of(code: &str) -> ErrorKind {
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::AsyncWriteExt as _;
+
     use super::*;
 
     fn access(options: &[(&'static str, &str)]) -> Access {

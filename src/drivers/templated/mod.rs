@@ -6,7 +6,7 @@ mod context;
 
 use std::sync::Arc;
 
-use hyper::header::{CONTENT_TYPE, HeaderValue, LOCATION};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue, LOCATION};
 use hyper::{HeaderMap, Request as HttpRequest, Uri};
 use quorate_harness::client::{
     Action, Client, KnownError, Operation, Request, Response, corrupt_text,
@@ -66,22 +66,28 @@ impl Templated {
         let context = Some(self.context.take())
             .filter(|_| operation.action != Action::Read)
             .unwrap_or_default();
+        let secrets = self.cluster.spec().secrets.variables();
+        let secrets: Vec<_> = secrets.map(|(name, value)| (name, value.to_owned())).collect();
         let of_client = [&self.settings[..], &[("PROCESS", process.to_string())]].concat();
-        let fill = |template: &str, arguments: fn(&Json) -> String, context: String| {
-            filled(
-                template,
-                &[&variables(message, arguments), &of_client, &[("CONTEXT", context)][..]].concat(),
-            )
+        let fill = |template: &str,
+                    first: &[(&str, String)],
+                    arguments: fn(&Json) -> String,
+                    context: String| {
+            let arguments = variables(message, arguments);
+            let context = [("CONTEXT", context)];
+            filled(template, &[first, &arguments, &of_client, &context, &secrets].concat())
         };
-        let mut path = fill(&template.path, context::in_path, context::in_path(&context));
-        let body =
-            fill(&template.body, Json::to_string, context::in_body(&context, &template.body));
+        let mut path = fill(&template.path, &[], context::in_path, context::in_path(&context));
+        let body = context::in_body(&context, &template.body);
+        let body = fill(&template.body, &[], Json::to_string, body);
         for _ in 0..=REDIRECTS_MAX {
             let mut request = HttpRequest::builder().method(template.method.clone()).uri(&path);
             for (name, value) in &self.api.headers {
                 if !context.is_null() || variables_in(value).all(|name| name != "CONTEXT") {
-                    request = request
-                        .header(name, fill(value, Json::to_string, context::in_header(&context)));
+                    let context = context::in_header(&context);
+                    // In this header, `$TOKEN` is the secret even if the operation has a fencing token.
+                    let first = if AUTHORIZATION == name.as_str() { &secrets[..] } else { &[] };
+                    request = request.header(name, fill(value, first, Json::to_string, context));
                 }
             }
             let has_type = request.headers_ref().is_some_and(|all| all.contains_key(CONTENT_TYPE));
@@ -91,7 +97,9 @@ impl Templated {
             let server = self.cluster.node(node).endpoint(0);
             let connection = &mut self.connections[usize::from(node)];
             let (answer, headers) = connection.exchange(server, request, body.clone()).await?;
-            let said = String::from_utf8_lossy(&answer.body);
+            // A server may quote the token that it refuses.
+            let said =
+                self.cluster.spec().secrets.mask().text(&String::from_utf8_lossy(&answer.body));
             let location = headers.get(LOCATION).and_then(|location| location.to_str().ok());
             // After 303, the request has been carried out.
             let Some(location) =

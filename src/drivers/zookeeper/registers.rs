@@ -145,7 +145,13 @@ fn written(answer: &Answer) -> Response {
 }
 
 fn error(code: i32) -> Response {
-    Response::Error(KnownError::with_code(FACTS.errors, &code.to_string()))
+    const QUOTA_EXCEEDED: i32 = -125;
+    let error = KnownError::with_code(FACTS.errors, &code.to_string());
+    Response::Error(if code == QUOTA_EXCEEDED {
+        error.with_text("quota exceeded (-125)")
+    } else {
+        error
+    })
 }
 
 #[cfg(test)]

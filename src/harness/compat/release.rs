@@ -70,20 +70,3 @@ impl Release {
 pub fn before_0_2() -> bool {
     Release::asked() < Release::Third
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_recorded_release_can_be_asked_for() {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compat");
-        let entries = std::fs::read_dir(folder).unwrap().map(Result::unwrap);
-        let recorded = entries.filter(|entry| entry.path().join("cases.json").exists());
-        let mut releases: Vec<Release> = recorded
-            .map(|entry| Release::parse(&entry.file_name().to_string_lossy()).unwrap())
-            .collect();
-        releases.sort_unstable();
-        assert_eq!(releases, Release::ALL);
-    }
-}

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::{fmt, io};
 
+use quorate_platform::process::Mark;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
@@ -32,7 +33,10 @@ pub struct Endpoint {
 pub struct Access {
     /// The user and the password.
     pub login: Option<Login>,
-    tls: Option<Tls>,
+    encryption: Encryption,
+    /// What the programs that Quorate starts for this server are marked with, so that they end with the run.
+    #[doc(hidden)]
+    pub mark: Option<Mark>,
     /// The path of the URL, such as a database; empty if there is none.
     #[doc(hidden)]
     pub path: String,
@@ -49,6 +53,18 @@ pub struct Access {
     /// The description of its cluster. It is here because programs construct clusters and members field by field.
     #[doc(hidden)]
     pub spec: Option<Arc<ClusterSpec>>,
+}
+
+/// Whether the connections to a server have TLS.
+#[derive(Debug, Clone, Default)]
+enum Encryption {
+    /// The user has turned it off, or Quorate has started the server in a network of its own.
+    #[default]
+    Off,
+    /// The user has not said. Protocols that negotiate TLS use it if the server offers it, and accept any certificate, as
+    /// the clients of PostgreSQL and MySQL do. `None` in a build without TLS.
+    IfOffered(Option<Tls>),
+    Required(Tls),
 }
 
 /// A user and the password. Neither [`fmt::Debug`] nor anything else prints the password.
@@ -86,6 +102,10 @@ enum Tls {}
 impl Tls {
     fn new(_files: &TlsFiles, _host: &str, _checks_hostname: bool) -> io::Result<Self> {
         Err(io::Error::other(quorate_harness::support::feature::missing_feature("tls")))
+    }
+
+    fn unverified(_host: &str) -> Option<Self> {
+        None
     }
 
     #[expect(clippy::unused_async, reason = "the signature is that with TLS")]
@@ -134,7 +154,14 @@ impl Access {
         checks_hostname: bool,
     ) -> io::Result<Self> {
         let tls = files.map(|files| Tls::new(files, host, checks_hostname)).transpose()?;
-        Ok(Self { login, tls, ..Self::default() })
+        let encryption = tls.map_or(Encryption::Off, Encryption::Required);
+        Ok(Self { login, encryption, ..Self::default() })
+    }
+
+    /// The access to the server `host`, if the user has neither asked for TLS nor turned it off.
+    #[doc(hidden)]
+    pub fn with_tls_if_offered(login: Option<Login>, host: &str) -> Self {
+        Self { login, encryption: Encryption::IfOffered(Tls::unverified(host)), ..Self::default() }
     }
 
     /// The access to the nodes of a cluster that Quorate starts.
@@ -158,7 +185,8 @@ impl From<SocketAddr> for Endpoint {
 impl Endpoint {
     /// Connects, with TLS if the server requires it.
     pub async fn connect(&self) -> io::Result<Stream> {
-        self.encrypt(self.connect_plainly().await?).await
+        let stream = self.connect_plainly().await?;
+        if self.is_encrypted() { self.encrypt(stream).await } else { Ok(Box::new(stream)) }
     }
 
     /// Connects without TLS, for protocols that negotiate it.
@@ -183,14 +211,44 @@ impl Endpoint {
 
     /// Whether the server requires TLS.
     pub fn is_encrypted(&self) -> bool {
-        self.access.tls.is_some()
+        matches!(self.access.encryption, Encryption::Required(_))
     }
 
-    /// Starts TLS on a connection, if the server requires it.
+    /// Whether a protocol that negotiates TLS asks for it.
+    #[doc(hidden)]
+    pub fn asks_for_tls(&self) -> bool {
+        self.tls().is_some()
+    }
+
+    /// Whether a login may expose the password on a connection without TLS.
+    #[doc(hidden)]
+    pub fn is_tls_off(&self) -> bool {
+        matches!(self.access.encryption, Encryption::Off)
+    }
+
+    fn tls(&self) -> Option<&Tls> {
+        match &self.access.encryption {
+            Encryption::Off => None,
+            Encryption::IfOffered(tls) => tls.as_ref(),
+            Encryption::Required(tls) => Some(tls),
+        }
+    }
+
+    /// Starts TLS on a connection that has negotiated it.
     pub async fn encrypt(&self, stream: impl Duplex + 'static) -> io::Result<Stream> {
-        match &self.access.tls {
+        match self.tls() {
             Some(tls) => tls.encrypt(stream).await,
             None => Ok(Box::new(stream)),
         }
     }
+}
+
+/// The error for a login that would expose the password. `why` is a clause, and `tls_off` is the option of the URL.
+#[doc(hidden)]
+pub fn exposed_password(why: &str, tls_off: &str) -> io::Error {
+    let problem = format!(
+        "the password was not sent: the connection has no TLS, and {why}; expected a server with TLS, or {tls_off} in \
+         the URL if you trust the network"
+    );
+    io::Error::new(io::ErrorKind::PermissionDenied, problem)
 }

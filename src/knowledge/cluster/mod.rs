@@ -2,11 +2,13 @@
 
 mod description;
 pub mod endpoint;
+pub mod full;
 pub mod http;
 mod knowledge;
 pub mod own_server;
 mod published;
 mod replication;
+pub mod secrets;
 pub mod site;
 pub mod snapshot;
 pub mod spec;

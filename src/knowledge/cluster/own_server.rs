@@ -72,6 +72,7 @@ pub enum ServerInterface {
     Protocol {
         name: &'static str,
         user: Option<String>,
+        /// A template whose variables are the secrets of the cluster.
         password: Option<String>,
         database: String,
     },
@@ -84,6 +85,7 @@ pub enum ServerInterface {
 pub struct HttpApi {
     /// By the names of their fields.
     pub templates: SortedMap<&'static str, RequestTemplate>,
+    /// Their values are templates, which have variables in the place of secrets.
     pub headers: Vec<(String, String)>,
     /// The JSON pointer to the value in the response to a read; `None` if the body is the value.
     pub value: Option<String>,
@@ -190,7 +192,8 @@ pub fn filled(template: &str, variables: &[(&str, String)]) -> String {
     let (mut text, mut rest) = (String::new(), template);
     while let Some((before, after)) = rest.split_once('$') {
         text += before;
-        let (name, behind) = variable_at(after);
+        let in_braces = after.strip_prefix('{').and_then(|inner| inner.split_once('}'));
+        let (name, behind) = in_braces.unwrap_or_else(|| variable_at(after));
         let value = variables.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
         text += value.map_or("$", String::as_str);
         rest = if value.is_some() { behind } else { after };

@@ -46,7 +46,8 @@ struct StoredNode {
 
 impl Snapshot {
     pub fn of(spec: &ClusterSpec) -> Self {
-        let Discovered { merged, views, left_out } = spec.discovered.clone().unwrap_or_default();
+        let Discovered { merged, views, left_out, unlisted: _ } =
+            spec.discovered.clone().unwrap_or_default();
         let views = views.into_iter().map(|(name, view)| (name, StoredView::of(view))).collect();
         Self {
             tested: spec.nodes.iter().cloned().map(StoredNode::of).collect(),
@@ -59,8 +60,12 @@ impl Snapshot {
     pub fn restore(self, spec: &mut ClusterSpec) {
         spec.nodes = self.tested.into_iter().map(StoredNode::restore).collect();
         let views = self.views.into_iter().map(|(name, view)| (name, view.restore())).collect();
-        spec.discovered =
-            Some(Discovered { merged: self.merged.restore(), views, left_out: self.left_out });
+        spec.discovered = Some(Discovered {
+            unlisted: Vec::new(),
+            merged: self.merged.restore(),
+            views,
+            left_out: self.left_out,
+        });
     }
 }
 

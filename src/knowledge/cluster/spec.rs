@@ -8,7 +8,9 @@ use quorate_harness::client::KnownError;
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 
+use super::full::quoting_lack_of_room;
 use super::own_server::{BySetting, ErrorRule, OwnServer};
+use super::secrets::Secrets;
 use super::site::Site;
 use super::view::{Discovered, View};
 use crate::topology::Node;
@@ -39,6 +41,7 @@ pub struct ClusterSpec {
     /// The guarantee that the user declares for a system that Quorate does not know.
     pub promised: Option<Condition>,
     pub site: Site,
+    pub secrets: Secrets,
     /// Whether no test data will be created, so that discovery must not even try the right to do so.
     pub is_read_only: bool,
     /// Whether another process creates and removes the test data.
@@ -143,6 +146,7 @@ impl PartialEq for ClusterSpec {
             changes_members: _,
             has_operator: _,
             site: _,
+            secrets: _,
             is_read_only: _,
             is_guest: _,
             allows_full: _,
@@ -233,13 +237,15 @@ impl ClusterSpec {
     }
 
     /// What an error with this text means: what the user says, or else what the table of the system says. An unknown error
-    /// keeps its text.
+    /// keeps its text, and so does a refusal for lack of room.
     pub fn meaning(&self, in_table: &'static KnownError, text: &str) -> &'static KnownError {
+        let text = &self.secrets.mask().text(text);
         if let Ok(mut last) = self.observed.last_error.try_lock() {
             text.clone_into(&mut last);
         }
-        self.classified(text).unwrap_or_else(|| {
-            if *in_table == KnownError::UNKNOWN { in_table.with_text(text) } else { in_table }
+        self.classified(text).unwrap_or_else(|| match in_table {
+            unknown if *unknown == KnownError::UNKNOWN => unknown.with_text(text),
+            known => quoting_lack_of_room(known, text),
         })
     }
 

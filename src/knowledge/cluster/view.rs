@@ -101,6 +101,8 @@ pub struct Discovered {
     pub views: Vec<(String, View)>,
     /// The members with data that are not part of the run, each with the reason.
     pub left_out: Vec<(String, String)>,
+    /// The nodes of the run that the URL lacks.
+    pub unlisted: Vec<String>,
 }
 
 impl View {

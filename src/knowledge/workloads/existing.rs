@@ -3,7 +3,6 @@
 
 use std::path::PathBuf;
 
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, Targets};
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
@@ -84,17 +83,15 @@ impl File {
 }
 
 impl RunSpec {
+    /// Fails if a variable with one of its secrets is not set. The error says which.
+    pub fn require_secrets(&self) -> Result<(), String> {
+        self.real().map_or(Ok(()), |real| real.spec.secrets.require())
+    }
+
     /// Whether a fault waits for the end of those of other kinds. Otherwise two may take a majority between them, and
     /// neither has a downtime of its own.
     pub fn has_one_fault_at_a_time(&self) -> bool {
-        self.existing().is_some_and(|existing| {
-            let spec = existing.spec();
-            let is_slow = failover(existing).is_some_and(|time| time > QUICK_FAILOVER);
-            self.overlap.map_or(
-                is_slow || spec.site.location.is_some() || self.max_downtime.is_some(),
-                |overlap| !overlap,
-            )
-        })
+        self.target.is_existing() && self.overlap != Some(true)
     }
 
     /// Whether a fault is meant for the leader, or for any node. Other faults, such as a kill of a follower or a ring
@@ -109,7 +106,7 @@ impl RunSpec {
                     )
                 })
         };
-        !before_0_2() && self.nemesis.iter().any(may_hit)
+        self.nemesis.iter().any(may_hit)
     }
 
     /// The restart timeout for nodes that already respond again. The default for pods also covers the delays of the
@@ -179,14 +176,13 @@ pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
     );
 }
 
-fn failover(existing: &Existing) -> Option<Nanos> {
-    existing.real.failover().filter(|_| !before_0_2())
-}
-
 /// Makes faults outlast a failover, though each may be half as long as its mean. The run then has time for each kind, and
 /// for the recovery after it. Under a shorter time limit, they are as long as lets each kind have its turn.
 pub(super) fn allow_for_failover(file: &File, existing: &Existing, traits: &mut NodeTraits) {
-    let Some(failover) = failover(existing).filter(|_| !file.nemesis.is_empty()) else { return };
+    if file.nemesis.is_empty() {
+        return;
+    }
+    let failover = existing.real.failover().unwrap_or(0);
     let (kinds, wanted) =
         (file.nemesis.len() as u64, traits.duration.max(2 * failover + 2 * SECOND));
     traits.time_limit = traits.time_limit.max((kinds + 1) * (2 * traits.interval + wanted));
@@ -213,7 +209,7 @@ pub(super) fn usual_targets(
     existing: &Existing,
     traits: &NodeTraits,
 ) -> Vec<Targets> {
-    match failover(existing).filter(|_| traits.has_leader) {
+    match existing.real.failover().filter(|_| traits.has_leader) {
         None => vec![Targets::One],
         Some(time) if time > QUICK_FAILOVER && raw.is_of(&FaultKind::PARTITION) => {
             vec![Targets::Leader]

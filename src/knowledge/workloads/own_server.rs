@@ -4,6 +4,7 @@ mod additions;
 mod guarantee;
 mod http;
 pub(super) mod objects;
+mod secrets;
 mod settings;
 mod unused;
 
@@ -27,6 +28,7 @@ use super::{Aspect, WorkloadError, client_program, cluster_fields};
 use crate::cluster::own_server::{
     BySetting, NamedSettings, OwnServer, ServerInterface, variable_of, variables_in,
 };
+use crate::cluster::secrets::{Secrets, Syntax};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::Access;
 use crate::databases::live::{Mode, Modes, RealCluster};
@@ -152,7 +154,10 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     besides_nodes(file, "a server")?;
     let mut spec = ClusterSpec::default();
     client_program::read(file, "server", &settings::declared(file)?, &mut spec)?;
-    let mut server = description(file, &spec)?;
+    let mut found = Secrets::default();
+    let mut server = description(file, &spec, &mut found)?;
+    keep_secrets_out(&mut server, &found);
+    spec.secrets = found;
     read_promise(file, &mut server, &mut spec)?;
     if let ServerInterface::Http(api) = &server.interface {
         if file.has("server.operations") {
@@ -189,6 +194,27 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
         warn_once(&warning);
     }
     Ok(Some(real))
+}
+
+/// Puts variables in the place of the secrets among the fields, which are what is stored.
+fn keep_secrets_out(server: &mut OwnServer, found: &Secrets) {
+    secrets::remove_literals(&mut server.fields, &commands().collect::<Vec<_>>(), found);
+    match &server.interface {
+        ServerInterface::Protocol { password: Some(password), .. } => {
+            // The order of the fields must not depend on whether the file has this one.
+            server.fields.remove("password");
+            server.fields.insert("password".to_owned(), password.as_str().into());
+        }
+        ServerInterface::Http(api) => {
+            let headers = server.fields.get_mut("http").and_then(|http| http.get_mut("headers"));
+            if let Some(toml::Value::Table(headers)) = headers {
+                headers.extend(
+                    api.headers.iter().map(|(name, value)| (name.clone(), value.as_str().into())),
+                );
+            }
+        }
+        ServerInterface::Protocol { .. } | ServerInterface::Program => {}
+    }
 }
 
 /// Reads the field `promise`, unless an option has replaced it.
@@ -262,7 +288,10 @@ fn text(file: &File, field: &str) -> Resolved<Option<String>> {
 /// Rejects a variable of Quorate that this field does not have. A shell would replace it by nothing.
 fn check_variables(file: &File, field: &str, template: &str, known: &[&str]) -> Resolved<()> {
     let is_unknown = |name: &&str| {
-        name.starts_with("QUORATE_") && !known.contains(name) && std::env::var_os(name).is_none()
+        name.starts_with("QUORATE_")
+            && !known.contains(name)
+            && !secrets::is_for_secret(name)
+            && std::env::var_os(name).is_none()
     };
     variables_in(template).find(is_unknown).map_or(Ok(()), |name| {
         Err(wrong(
@@ -293,7 +322,7 @@ fn check_command(file: &File, name: &str, command: &str, settings: &NamedSetting
     check_variables(file, name, command, &known)
 }
 
-fn description(file: &File, spec: &ClusterSpec) -> Resolved<OwnServer> {
+fn description(file: &File, spec: &ClusterSpec, found: &mut Secrets) -> Resolved<OwnServer> {
     let (mut all, mut table) = (BTreeMap::new(), toml::Table::new());
     let settings = settings::declared(file)?;
     for name in commands() {
@@ -341,7 +370,7 @@ fn description(file: &File, spec: &ClusterSpec) -> Resolved<OwnServer> {
     }
     let syncs = settings::by_setting(&syncs, &settings, &settings::flag);
     let own_operations = additions.rule.as_ref().map_or(&[][..], |rule| &rule.operations);
-    let interface = interface(file, spec, &settings, own_operations)?;
+    let interface = interface(file, spec, &settings, own_operations, found)?;
     Ok(OwnServer {
         path: file.source.path.display().to_string(),
         fields: table,
@@ -398,6 +427,7 @@ fn interface(
     spec: &ClusterSpec,
     settings: &NamedSettings,
     own_operations: &[&'static str],
+    found: &mut Secrets,
 ) -> Resolved<ServerInterface> {
     const WAYS: [&str; 3] = ["server.http", "server.protocol", "server.client"];
     let has_client_program = spec.clients.program.is_some();
@@ -422,6 +452,7 @@ fn interface(
             spec,
             settings,
             own_operations,
+            found,
         )?)));
     };
     let names = own::protocols().map(|(row, _)| row.facts().name);
@@ -451,9 +482,25 @@ fn interface(
     Ok(ServerInterface::Protocol {
         name,
         user: text(file, "user")?,
-        password: text(file, "password")?,
+        password: password(file, found)?,
         database: text(file, "database")?.unwrap_or_default(),
     })
+}
+
+/// Its errors never quote the value.
+fn password(file: &File, found: &mut Secrets) -> Resolved<Option<String>> {
+    let given = match file.get::<toml::Value>("server.password")?.map(|field| field.value) {
+        None => None,
+        Some(toml::Value::String(_)) => text(file, "password")?,
+        Some(_) => {
+            return Err(wrong(
+                file,
+                "password",
+                "expected a text in quotes, such as \"$PASSWORD\"",
+            ));
+        }
+    };
+    secrets::password(given.as_deref(), found).map_err(|problem| wrong(file, "password", problem))
 }
 
 fn isolation(file: &File, interface: &ServerInterface) -> Resolved<Option<&'static str>> {
@@ -557,7 +604,11 @@ pub(super) fn write(server: &OwnServer, choice: &RealCluster, out: &mut String) 
     for (name, value) in &server.fields {
         out.formatted_field(name, &value.to_string());
     }
-    client_program::write(spec, out);
+    let mut stored = spec.clone();
+    if let Some(client) = &mut stored.clients.program {
+        *client = spec.secrets.without_literals(client, Syntax::Shell);
+    }
+    client_program::write(&stored, out);
     if !spec.settings.is_empty() {
         let chosen =
             spec.settings.iter().map(|(name, value)| (name.clone(), value.as_str().into()));

@@ -29,6 +29,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
+use super::existing::{Halt, HaltingClient};
 use super::fenced_resource::{FencedResource, Tokens};
 use super::hosts::LOGS;
 use super::siblings::{Seen, SiblingsClient};
@@ -57,6 +58,8 @@ pub(super) struct ClientFactory {
     program: Option<Arc<Program>>,
     pub(super) seen: Arc<Seen>,
     tokens: Arc<Tokens>,
+    /// Set for a cluster whose room is shared with others.
+    halt: Option<Halt>,
 }
 
 #[derive(Debug)]
@@ -93,7 +96,19 @@ impl ClientFactory {
                 seen: Arc::clone(&seen),
             })
         });
-        Self { system, cluster: Arc::clone(cluster), program, seen, tokens: Arc::default() }
+        Self {
+            system,
+            cluster: Arc::clone(cluster),
+            program,
+            seen,
+            tokens: Arc::default(),
+            halt: None,
+        }
+    }
+
+    /// Lets the clients of a cluster that already runs stop the load, unless the user lets it fill the store.
+    pub(super) fn halting(self, halt: &Halt) -> Self {
+        Self { halt: (!self.cluster.spec().allows_full).then(|| halt.clone()), ..self }
     }
 
     pub(super) fn client(&self) -> AnyClient {
@@ -104,7 +119,11 @@ impl ClientFactory {
     }
 
     /// Adds what Quorate does in the place of a client: it passes contexts on, or is the resource of a lease.
-    fn wrapped(&self, inner: AnyClient) -> AnyClient {
+    fn wrapped(&self, mut inner: AnyClient) -> AnyClient {
+        if let Some(halt) = self.halt.clone() {
+            inner =
+                AnyClient::new(HaltingClient { inner, cluster: Arc::clone(&self.cluster), halt });
+        }
         let clients = &self.cluster.spec().clients;
         if clients.object == Object::Lease && !clients.offers(FENCED_WRITE) {
             return AnyClient::new(FencedResource { inner, tokens: Arc::clone(&self.tokens) });
@@ -172,7 +191,7 @@ impl Program {
         command.env("QUORATE_CLIENT_TIMEOUT_MS", (timeout * 9 / 10).as_millis().to_string());
         command.envs(address_variables(&self.cluster, node)).envs(self.cluster.spec().variables());
         let log = File::options().create(true).append(true).open(&self.log)?;
-        Ok(Shell(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?))
+        Shell::spawn(command.stdout(Stdio::piped()).stderr(log), self.cluster.node(node))
     }
 
     /// A request as a line.
@@ -329,6 +348,7 @@ impl Client for ProgramClient {
     async fn invoke(&mut self, request: Request) -> Response {
         self.ask(request).await.unwrap_or_else(|mistake| {
             self.processes.remove(&request.node);
+            let mistake = self.program.cluster.spec().secrets.mask().text(&mistake);
             Response::Error(MISTAKE.with_text(&format!("the client program {mistake}")))
         })
     }
@@ -366,7 +386,7 @@ fn meaning(
             Response::Error(&DIFFERS)
         }
         (Some("fail"), Action::DELETE) if response.get("error").is_none() => Response::REJECTED,
-        (Some("fail"), _) => Response::Error(FAILED.with_text(error)),
+        (Some("fail"), _) => Response::Error(FAILED.with_text(&spec.secrets.mask().text(error))),
         (Some("refused"), _) => Response::Refused,
         (Some("info"), _) => Response::Error(spec.meaning(&KnownError::UNKNOWN, error)),
         _ => {

@@ -15,7 +15,7 @@ mod shell;
 
 pub use discovery::{Members, discover};
 pub use fit::Fit;
-pub(super) use guard::Halt;
+pub(super) use guard::{Halt, HaltingClient};
 pub use identities::check_nodes_exist;
 pub use located::{Found, PodFault, Search, current_context};
 pub use measure::{NodeLatencies, measure};
@@ -36,13 +36,14 @@ use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::text::without_middle;
 use quorate_harness::world::{Failovers, LiveError};
 use quorate_knowledge::cluster::PublishedPorts;
+use quorate_knowledge::cluster::full::is_lack_of_room;
 use quorate_knowledge::cluster::site::Location;
 use quorate_knowledge::databases::live::facts::Scope;
 use quorate_knowledge::databases::live::{
     AnyClient, Cluster, Existing, RealCluster, TestData, VERIFY, Volume,
 };
 use quorate_knowledge::workloads::LiveSettings;
-use quorate_platform::process::Process;
+use quorate_platform::process::{Process, Warden};
 
 use self::failovers::FailoverCount;
 use self::guard::Guard;
@@ -101,6 +102,15 @@ impl Order {
     }
 }
 
+/// A command that has not ended.
+#[derive(Debug)]
+struct Running {
+    order: Order,
+    process: Process,
+    begun: Instant,
+    _stopper: Option<Watchdog>,
+}
+
 /// A fault that has not ended.
 #[derive(Debug)]
 struct Active {
@@ -135,6 +145,8 @@ pub(super) struct ExistingNodes {
     cluster: Arc<Cluster>,
     requests: Background,
     clients: ClientFactory,
+    /// Ends the client programs. The commands of faults are not its business: they may have restarted the user's nodes.
+    _warden: Warden,
     leaders: Leaders,
     log: PathBuf,
     identities: Identities,
@@ -145,7 +157,7 @@ pub(super) struct ExistingNodes {
     new: Vec<(Effect, Target)>,
     /// Commands that wait for others on the same node, in order.
     waiting: Vec<Order>,
-    running: Vec<(Order, Process, Instant)>,
+    running: Vec<Running>,
     checks: Vec<Check>,
     /// The numbers of the faults that were not seen to take effect.
     unconfirmed: Vec<usize>,
@@ -180,7 +192,7 @@ impl ExistingNodes {
             }
         };
         let real = &existing.real;
-        let (cluster, requests) = connect(existing)?;
+        let (mut cluster, requests) = connect(existing)?;
         SettingsCheck { real, cluster: &cluster, requests: &requests, cancel: place.cancel }
             .require_of_running_servers()?;
         let test_data = test_data(real);
@@ -190,15 +202,25 @@ impl ExistingNodes {
         }
         let fit = Fit::read(existing, (&cluster, &requests), volume);
         fit.admit()?;
+        let warden = match real.spec().clients.program {
+            Some(_) => Warden::start(&place.program),
+            None => Ok(Warden::NONE),
+        };
+        let warden = warden.map_err(|error| LiveError::SetUp { what: "the clients", error })?;
+        for member in &mut Arc::make_mut(&mut cluster).nodes {
+            Arc::make_mut(&mut member.access).mark = warden.mark();
+        }
         let cleaner =
             is_owner.then(|| start_cleaner(existing, &place.program, &log)).transpose()?;
+        let guard = Guard::start(fit, &requests);
         let mut nodes = Self {
             existing: existing.clone(),
-            clients: ClientFactory::new(real.system, &cluster, &place.dir),
+            clients: ClientFactory::new(real.system, &cluster, &place.dir).halting(&guard.halt),
+            _warden: warden,
             leaders: Leaders::new(cluster.nodes.len(), LEADER_PAUSE),
             identities: Identities::follow(existing, &cluster),
             failovers: FailoverCount::default(),
-            guard: Guard::start(fit, &requests),
+            guard,
             cluster,
             requests,
             log,
@@ -237,7 +259,11 @@ impl ExistingNodes {
         let test_data = test_data(&self.existing.real);
         let create = |node| test_data.create(&self.cluster, node);
         let max_wait = live.start_timeout().min(CHANGE);
-        repeat(max_wait, || from_any(&self.requests, &self.cluster, &create))?;
+        let created = repeat(max_wait, || match from_any(&self.requests, &self.cluster, &create) {
+            Err(full) if is_lack_of_room(&full.to_string()) => Ok(Err(full)),
+            other => other.map(Ok),
+        });
+        created??;
         // The run and its watchdog know what is theirs, so a login that may not set the mark can still test.
         let mark = |node| test_data.mark(&self.cluster, node);
         if let Err(error) = from_any(&self.requests, &self.cluster, &mark) {
@@ -350,18 +376,19 @@ impl ExistingNodes {
             _ => COMMAND,
         };
         let mut goes_on = Vec::new();
-        for (order, mut process, begin) in std::mem::take(&mut self.running) {
+        for mut running in std::mem::take(&mut self.running) {
+            let (status, elapsed) = (running.process.ended(), running.begun.elapsed());
+            let is_given_up = elapsed >= COMMAND && self.cancel.is_requested();
+            if status.is_none() && elapsed < max_wait && !is_given_up {
+                goes_on.push(running);
+                continue;
+            }
+            let Running { order, process, .. } = running;
             let (name, node) = (order.name, &self.cluster.node(order.target.0).name);
-            let how = match process.ended() {
-                None if (COMMAND..max_wait).contains(&begin.elapsed())
-                    && self.cancel.is_requested() =>
-                {
+            let how = match status {
+                None if elapsed < max_wait => {
                     tracing::warn!("the run stops before `{name}` has finished on {node}");
                     order.watchdog.into_iter().for_each(Watchdog::release);
-                    continue;
-                }
-                None if begin.elapsed() < max_wait => {
-                    goes_on.push((order, process, begin));
                     continue;
                 }
                 None => format!("took longer than {max_wait:?}"),
@@ -386,14 +413,25 @@ impl ExistingNodes {
         self.update_cleaner();
         let mut blocked: Vec<Order> = Vec::new();
         for order in std::mem::take(&mut self.waiting) {
-            let mut before = self.running.iter().map(|(other, ..)| other).chain(&blocked);
+            let mut before = self.running.iter().map(|running| &running.order).chain(&blocked);
             if self.is_checked_first(&order) || before.any(|other| order.excludes(other)) {
                 blocked.push(order);
                 continue;
             }
             let Some(command) = self.existing.commands.get(order.name) else { continue };
             match start(shell(command, &order.variables), &self.log) {
-                Ok(process) => self.running.push((order, process, Instant::now())),
+                Ok(process) => {
+                    let process = process.with_mask(self.existing.spec().secrets.mask());
+                    // After a kill of Quorate, a fault must not begin once its watchdog has ended it.
+                    let may_begin_fault = order.check.is_some() && order.watchdog.is_none();
+                    let stopper = may_begin_fault.then(|| Watchdog::stopping(&process).ok());
+                    self.running.push(Running {
+                        order,
+                        process,
+                        begun: Instant::now(),
+                        _stopper: stopper.flatten(),
+                    });
+                }
                 Err(error) => {
                     let node = self.cluster.node(order.target.0).name.clone();
                     self.fail(LiveError::Start { node, error });
@@ -429,7 +467,7 @@ impl ExistingNodes {
     /// Advances a check, and keeps it until it has a result. Fails if a node goes on answering, as the commands are
     /// wrong then.
     fn advance(&mut self, Check { number, probe, stage }: Check) {
-        let mut orders = self.running.iter().map(|(order, ..)| order).chain(&self.waiting);
+        let mut orders = self.running.iter().map(|running| &running.order).chain(&self.waiting);
         let has_run = !orders.any(|order| order.check == Some(number) && order.watchdog.is_none());
         let stage = match stage {
             Stage::Before(baseline) => match baseline.try_recv() {

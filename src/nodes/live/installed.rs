@@ -36,7 +36,7 @@ use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::world::servers::{Servers, Setup};
 use quorate_harness::world::{LiveError, each};
 use quorate_knowledge::cluster::endpoint::{Access, Login};
-use quorate_knowledge::cluster::own_server::ServerInterface;
+use quorate_knowledge::cluster::own_server::{ServerInterface, filled};
 use quorate_knowledge::cluster::steering::Steering;
 use quorate_knowledge::databases::live::facts::Scope;
 use quorate_knowledge::databases::live::{
@@ -44,7 +44,7 @@ use quorate_knowledge::databases::live::{
     Statements, System, capabilities,
 };
 use quorate_knowledge::workloads::LiveSettings;
-use quorate_platform::process::{Process, Signal, Supervisor, signal_descendants};
+use quorate_platform::process::{Process, Signal, Supervisor, Warden, signal_descendants};
 
 use self::confirmation::{Confirmations, Proof};
 use self::lifecycle::Lifecycle;
@@ -95,6 +95,8 @@ pub(super) struct Installed {
     cancel: Cancel,
     /// Runs requests to the nodes, in the namespace of the clients.
     health_checks: Arc<Background>,
+    /// It comes after the thread that starts commands, and before the network that these would keep alive.
+    warden: Warden,
     clients: ClientFactory,
     leaders: Leaders,
     delays: Delays,
@@ -174,6 +176,7 @@ impl Installed {
         hazards: Hazards,
     ) -> Result<Self, LiveError> {
         let system = real.system;
+        real.spec.secrets.require().map_err(super::no_login)?;
         let found = real.find().map_err(|error| match error {
             BuildError::NotFound(error) => LiveError::NotFound(error),
             error => LiveError::SetUp { what: "the programs", error: io::Error::other(error) },
@@ -191,7 +194,12 @@ impl Installed {
         let netns = Netns::start((names.len() + shared.len()) as u16, network.loss);
         let netns = netns.map_err(set_up(super::NAMESPACES))?;
         let delays = Delays::new(names.len() as u16, network, real.spec.delays_links);
-        let cluster = Arc::new(cluster_of(real, names, &netns, &dir));
+        let has_commands = real.spec.server.is_some()
+            || real.spec.clients.program.is_some()
+            || real.spec.has_operator;
+        let warden = if has_commands { Warden::start(&place.program) } else { Ok(Warden::NONE) };
+        let warden = warden.map_err(set_up("the commands"))?;
+        let cluster = Arc::new(cluster_of(real, names, (&netns, &warden), &dir));
         let services = services::Shared::all(shared, &cluster, &netns);
         write_hosts(
             cluster.nodes.iter().chain(services.iter().map(|service| &service.member)),
@@ -220,6 +228,7 @@ impl Installed {
             max_wait,
             cancel: place.cancel,
             health_checks,
+            warden,
             delays,
             netns,
             fake_time,
@@ -259,7 +268,7 @@ impl Installed {
         let earlier = &self.real.spec.observed;
         let _ = real.spec.observed.version.set(earlier.version.get().cloned().unwrap_or_default());
         real.spec_mut().observed.earlier_runs = earlier.earlier_runs + 1;
-        self.cluster = Arc::new(cluster_of(&real, names, &self.netns, &self.dir));
+        self.cluster = Arc::new(cluster_of(&real, names, (&self.netns, &self.warden), &self.dir));
         self.members = Members::none_of(&self.cluster);
         self.cluster.ids().for_each(|id| self.members.insert(id));
         self.clients = ClientFactory::new(real.system, &self.cluster, &self.dir);
@@ -309,7 +318,8 @@ impl Installed {
         let (members, position) = (self.cluster_to_start(id), self.members.position(id));
         let services = self.starter().services(&members, position, start).map_err(cannot)?;
         if start == Start::First {
-            self.nodes[usize::from(id)].setup = setup::of(self.cluster.node(id), &services);
+            self.nodes[usize::from(id)].setup =
+                setup::of(self.cluster.node(id), &services, &self.real.spec.secrets);
         }
         let only = services.len() == 1;
         for Service { name: service, command } in services {
@@ -327,7 +337,7 @@ impl Installed {
             }
             let log_start = log.metadata().map_or(0, |log| log.len());
             let process = Process::start_alone(self.supervisor.command(&inside), &log);
-            let process = process.map_err(cannot)?;
+            let process = process.map_err(cannot)?.with_mask(self.real.spec.secrets.mask());
             let node = &mut self.nodes[usize::from(id)];
             node.running.push(process);
             if !node.logs.contains(&log) {
@@ -740,17 +750,25 @@ fn leader_among(
 }
 
 /// The nodes of a run in `dir`, as clients address them.
-fn cluster_of(real: &RealCluster, names: &[String], netns: &Netns, dir: &Path) -> Cluster {
+fn cluster_of(
+    real: &RealCluster,
+    names: &[String],
+    (netns, warden): (&Netns, &Warden),
+    dir: &Path,
+) -> Cluster {
     let spec = real.spec();
     let mut access = Access::of_cluster(Arc::clone(&real.spec));
+    access.mark = warden.mark();
     access.steering =
         Arc::new(Steering::of_nodes((0..names.len() as NodeId).map(|id| file_name(names, id))));
     if let Some(ServerInterface::Protocol { user, password, database, .. }) =
         spec.server.as_ref().map(|it| &it.interface)
     {
+        let secrets: Vec<(&str, String)> =
+            spec.secrets.variables().map(|(name, value)| (name, value.to_owned())).collect();
         access.login = user.as_ref().or(password.as_ref()).map(|_| Login {
             user: user.clone().unwrap_or_default(),
-            password: password.clone().unwrap_or_default(),
+            password: filled(password.as_deref().unwrap_or_default(), &secrets),
         });
         access.path.clone_from(database);
     }

@@ -2,10 +2,11 @@
 //! leader. `docs/formats.md` has the format.
 //!
 //! Nodes write to their own files, which a thread follows. With a pipe in between, a slow reader would stall a node, and a
-//! kill of Quorate would lose its last lines.
+//! kill of Quorate would lose its last lines. That thread also overwrites any secret of the run that a line has.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, BufWriter, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
@@ -13,6 +14,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_platform::mask::Mask;
 
 use super::hosts::LOGS;
 
@@ -91,11 +93,17 @@ impl WallClock {
 
 impl MergedLog {
     /// Begins the file of a run. It follows the logs in the directory of the cluster, also those that do not exist yet.
-    pub(super) fn start(run: &Path, cluster: &Path) -> io::Result<Self> {
+    pub(super) fn start(run: &Path, cluster: &Path, mask: Mask) -> io::Result<Self> {
         let clock = WallClock(Instant::now(), UNIX_EPOCH.elapsed().unwrap_or_default());
         let out = BufWriter::new(File::create(run.join(MERGED_LOG))?);
-        let mut writer =
-            Writer { dir: cluster.join(LOGS), logs: SortedMap::new(), out, clock, began: None };
+        let mut writer = Writer {
+            dir: cluster.join(LOGS),
+            logs: SortedMap::new(),
+            out,
+            clock,
+            began: None,
+            mask,
+        };
         // What is there already is from an earlier attempt to start the cluster.
         writer.list();
         writer.logs.values_mut().try_for_each(|log| log.file.seek(SeekFrom::End(0)).map(drop))?;
@@ -137,6 +145,7 @@ struct Writer {
     out: BufWriter<File>,
     clock: WallClock,
     began: Option<Instant>,
+    mask: Mask,
 }
 
 struct Followed {
@@ -164,6 +173,13 @@ impl Writer {
                 while file.read_until(b'\n', line).is_ok()
                     && (line.ends_with(b"\n") || is_last && !line.is_empty())
                 {
+                    if self.mask.overwrite(line)
+                        && let Ok(end) = file.stream_position()
+                    {
+                        let _ = file
+                            .get_ref()
+                            .write_all_at(line, end.saturating_sub(line.len() as u64));
+                    }
                     let text = String::from_utf8_lossy(&line[..line.len().min(LINE_BYTES_MAX)]);
                     let _ =
                         LogLine { at, source, text: text.trim_end() }.write(wall, &mut self.out);
@@ -192,7 +208,7 @@ impl Writer {
             if let Some(source) =
                 name.strip_suffix(".log").filter(|source| !source.contains(".syncs"))
                 && !self.logs.contains_key(source)
-                && let Ok(file) = File::open(entry.path())
+                && let Ok(file) = File::options().read(true).write(true).open(entry.path())
             {
                 self.logs.insert(
                     source.to_owned(),
@@ -213,7 +229,7 @@ mod tests {
     #[test]
     fn every_line_is_merged_once_and_in_order_however_it_is_written() {
         let (dir, mut rng) = (tempfile::tempdir().unwrap(), Seed(1).fork("parts"));
-        let merged = MergedLog::start(dir.path(), dir.path()).unwrap();
+        let merged = MergedLog::start(dir.path(), dir.path(), Mask::default()).unwrap();
         fs::create_dir(dir.path().join(LOGS)).unwrap();
         let lines: Vec<String> = (0..300).map(|number| format!("  é {number} 1.5 x")).collect();
         let text = lines.join("\n");

@@ -131,6 +131,10 @@ pub fn can_skew_clocks() -> bool {
     faketime::FakeTime::find().is_ok()
 }
 
+fn no_login(problem: String) -> LiveError {
+    LiveError::SetUp { what: "the login", error: std::io::Error::other(problem) }
+}
+
 /// Creates the directory for node data, after removing the leftovers of killed runs.
 fn make_disks(dir: &Path) -> Result<TempDir, LiveError> {
     for left in remove_left_behind(dir.parent().unwrap_or(dir)) {
@@ -262,7 +266,9 @@ impl Live {
     #[doc(hidden)]
     pub fn launch(place: &RunPaths, spec: LiveSpec<'_>, seed: Seed) -> Result<Self, LiveError> {
         let disks = make_disks(&place.dir)?;
-        let log = MergedLog::start(&place.dir, spec.slot.map_or(&place.dir, |slot| &slot.dir));
+        let mask = spec.target.real().map(|real| real.spec.secrets.mask().clone());
+        let cluster = spec.slot.map_or(&place.dir, |slot| &slot.dir);
+        let log = MergedLog::start(&place.dir, cluster, mask.unwrap_or_default());
         let log = log.map_err(|error| LiveError::Dir { dir: place.dir.clone(), error })?;
         let mut world = start::nodes_and_clients(place, disks, spec, seed)?;
         let origin = log.begin(world.began);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use quorate_checker::Cancel;
 use quorate_harness::promise::Hazards;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{LiveError, World};
@@ -30,7 +31,8 @@ pub struct Testbed {
     /// That of the clients.
     namespace: Option<String>,
     place: RunPaths,
-    halt: Halt,
+    /// `None` if Quorate has started the nodes.
+    halt: Option<Halt>,
 }
 
 impl Testbed {
@@ -40,12 +42,12 @@ impl Testbed {
         let real = target.real().expect("only a real system has a testbed");
 
         let disks = make_disks(&place.dir)?;
-        let mut halt = Halt::default();
+        let mut halt = None;
         let (cluster, namespace, hosts): (_, _, Box<dyn Hosts>) = match target.existing() {
             Some(existing) => {
                 // The load of all runs has been checked before the first one.
                 let nodes = ExistingNodes::start(existing, place, live, &Volume::default())?;
-                halt = nodes.halt();
+                halt = Some(nodes.halt());
                 (Arc::clone(nodes.cluster()), None, Box::new(nodes))
             }
             None => {
@@ -65,8 +67,8 @@ impl Testbed {
     }
 
     /// Fails if the servers of a cluster that already runs lack a setting, as a later start would.
-    pub fn check_settings(place: &RunPaths, existing: &Existing) -> Result<(), LiveError> {
-        ExistingNodes::check_settings(existing, place.cancel)
+    pub fn check_settings(existing: &Existing, cancel: Cancel) -> Result<(), LiveError> {
+        ExistingNodes::check_settings(existing, cancel)
     }
 
     /// The world into which faults are injected, as in any run. It has no clients, so it takes no operations.
@@ -110,11 +112,14 @@ impl Testbed {
         let (nodes, statements) = (&self.cluster.nodes, self.cluster.statements.clone());
         let (n, nodes) = (nodes.len(), nodes.iter().map(member).collect());
         let cluster = Arc::new(Cluster { modes: real.modes, nodes, statements });
-        let (factory, namespace) =
-            (ClientFactory::new(real.system, &cluster, &self.place.dir), self.namespace.as_deref());
+        let mut factory = ClientFactory::new(real.system, &cluster, &self.place.dir);
+        if let Some(halt) = &self.halt {
+            factory = factory.halting(halt);
+        }
+        let namespace = self.namespace.as_deref();
         let clients =
             factory.ready((count, super::Timeouts::alike(timeout)), namespace, self.place.cancel);
-        let halt = self.halt.clone();
+        let halt = self.halt.clone().unwrap_or_default();
         // A thread cannot always return from a namespace.
         let inside = move || {
             enter(namespace)?;

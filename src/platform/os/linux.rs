@@ -66,13 +66,14 @@ pub(crate) fn signal_at_parent_death(signal: Signal) -> io::Result<()> {
     Ok(process::set_parent_process_death_signal(Some(signal))?)
 }
 
-/// Marks this process and all its future descendants.
+/// Marks a process, or else this one, and all its future descendants.
 ///
 /// The mark is the soft limit of file locks. Linux has ignored this limit since 2.4.25 but still passes it on to every
 /// descendant, whatever that does to its environment, session and files.
-pub(crate) fn set_mark(mark: u64) -> io::Result<()> {
+pub(crate) fn set_mark(id: Option<u32>, mark: u64) -> io::Result<()> {
     let limit = Rlimit { current: Some(mark), ..process::getrlimit(Resource::Locks) };
-    Ok(process::setrlimit(Resource::Locks, limit)?)
+    let pid = id.and_then(|id| Pid::from_raw(id as i32));
+    Ok(process::prlimit(pid, Resource::Locks, limit).map(drop)?)
 }
 
 /// Closes a connection once its data has not been acknowledged for so long.

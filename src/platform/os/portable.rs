@@ -86,7 +86,7 @@ pub(crate) fn signal_at_parent_death(signal: Signal) -> io::Result<()> {
     thread::Builder::new().name("parent".to_owned()).spawn(watch).map(drop)
 }
 
-pub(crate) fn set_mark(_: u64) -> io::Result<()> {
+pub(crate) fn set_mark(_: Option<u32>, _: u64) -> io::Result<()> {
     unsupported()
 }
 

@@ -1,13 +1,14 @@
 //! Child processes: start, pause and kill, with cleanup if the harness dies.
 //!
-//! An embedded node exits with its parent and starts no processes. Any other program runs under a [`Supervisor`],
-//! which pauses and kills all its descendants, too.
+//! An embedded node exits with its parent and starts no processes. Any other node runs under a [`Supervisor`], which pauses
+//! and kills all its descendants, too. The [`Warden`] ends the commands and clients of a run.
 
 mod crash;
 mod out_of_memory;
 mod supervisor;
 mod table;
 mod waits;
+mod warden;
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -23,11 +24,14 @@ use rustix::process::{Pid, getppid, kill_process, kill_process_group};
 
 use table::stop_descendants;
 
+use crate::mask::Mask;
+
 pub use crash::Crash;
 pub use rustix::process::Signal;
 pub use supervisor::{OnParentDeath, STOP, Supervisor, supervise};
 pub use table::{Identity, descendants, end_orphans, exists, prepare_kill, signal_descendants};
 pub use waits::ThreadWaits;
+pub use warden::{Mark, Warden, guard};
 
 /// How much of the end of a log is read for its last lines.
 const LAST_BYTES: u64 = 4 << 10;
@@ -50,6 +54,8 @@ pub struct Process {
     /// Whether the child is a supervisor, with the program below it.
     has_supervisor: bool,
     is_paused: bool,
+    /// For what is quoted from its log.
+    mask: Mask,
 }
 
 impl Process {
@@ -75,7 +81,15 @@ impl Process {
         // In its own process group, it does not receive a Ctrl-C from the terminal.
         command.stderr(Stdio::from(file)).process_group(0);
         let child = spawn(command)?;
-        Ok(Self { child, log: log.to_owned(), log_start, has_supervisor, is_paused: false })
+        let (log, mask) = (log.to_owned(), Mask::default());
+        Ok(Self { child, log, log_start, has_supervisor, is_paused: false, mask })
+    }
+
+    /// Keeps secrets out of what is quoted from its log.
+    #[must_use]
+    pub fn with_mask(mut self, mask: &Mask) -> Self {
+        self.mask = mask.clone();
+        self
     }
 
     /// The process id.
@@ -172,7 +186,7 @@ impl Process {
 
     /// The last lines of its log, each after a line break; empty if there are none.
     pub fn last_lines(&self) -> String {
-        last_lines(&self.log).unwrap_or_default()
+        self.mask.text(&last_lines(&self.log).unwrap_or_default())
     }
 
     /// Whether it has lately written this text to its log. What earlier processes wrote there does not count.
@@ -184,7 +198,8 @@ impl Process {
     /// Why it has crashed, as far as its log or its exit status tells.
     #[doc(hidden)]
     pub fn crash(&self, status: &str) -> Option<Crash> {
-        Crash::of(&last_bytes(&self.log, self.log_start, CRASH_BYTES).unwrap_or_default(), status)
+        let log = last_bytes(&self.log, self.log_start, CRASH_BYTES).unwrap_or_default();
+        Crash::of(&self.mask.text(&log), status)
     }
 
     /// How much memory it held, as a clause, if its supervisor has stopped it for that.

@@ -123,17 +123,17 @@ pub fn supervise(
 }
 
 /// The signals that end a supervisor.
-struct Orders([Signals; 3]);
+pub(super) struct Orders([Signals; 3]);
 
 impl Orders {
-    fn listen() -> io::Result<Self> {
+    pub(super) fn listen() -> io::Result<Self> {
         let [terminate, interrupt, hangup] =
             [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()].map(signal);
         Ok(Self([terminate?, interrupt?, hangup?]))
     }
 
     /// Waits for a signal. True if the parent has died, which `/proc` may not show yet, as its threads exit one by one.
-    async fn end(&mut self) -> bool {
+    pub(super) async fn end(&mut self) -> bool {
         let [terminate, interrupt, hangup] = &mut self.0;
         tokio::select! {
             _ = terminate.recv() => false,

@@ -142,6 +142,9 @@ pub(super) fn stop_descendants(of: u32) {
     }
 }
 
+/// The time for killed processes to exit.
+const KILL_MAX: Duration = Duration::from_secs(10);
+
 /// The upper bits of every mark, chosen to differ from any real limit.
 const MARK: u64 = 0x51 << 56;
 /// Bits of a process id.
@@ -155,9 +158,29 @@ fn mark(supervisor: Identity) -> u64 {
     MARK | started << ID_BITS | u64::from(supervisor.id)
 }
 
-/// Marks this process and all its future descendants.
-pub(super) fn mark_own() -> io::Result<()> {
-    os::set_mark(mark(Identity::own()?))
+/// Marks this process and all its future descendants. Returns the mark.
+pub(super) fn mark_own() -> io::Result<u64> {
+    let mark = mark(Identity::own()?);
+    os::set_mark(None, mark).map(|()| mark)
+}
+
+/// Kills all other processes that have this mark, and their descendants, and waits for their end.
+pub(super) fn end_marked(mark: u64) {
+    let (deadline, own) = (Instant::now() + KILL_MAX, os::own_process().map(|own| own.id));
+    loop {
+        let all = all();
+        let is_marked = |id: &u32| Some(*id) != own && mark_of(*id) == Some(mark);
+        let marked: BTreeSet<u32> =
+            all.iter().map(|entry| entry.process.id).filter(is_marked).collect();
+        let mut found = descendants_in(&all, &marked);
+        found.extend(all.iter().filter(|entry| marked.contains(&entry.process.id)));
+        // Those of another user cannot be killed.
+        found.retain(|entry| entry.process.signal(Signal::KILL));
+        if found.is_empty() || Instant::now() > deadline {
+            return;
+        }
+        sleep(LOOK_EVERY);
+    }
 }
 
 fn mark_of(id: u32) -> Option<u64> {
@@ -196,8 +219,7 @@ fn orphans() -> Vec<Entry> {
 
 /// Kills processes that outlived their supervisor. Returns their command lines.
 pub fn end_orphans() -> Vec<String> {
-    const MAX_WAIT: Duration = Duration::from_secs(10);
-    let deadline = Instant::now() + MAX_WAIT;
+    let deadline = Instant::now() + KILL_MAX;
     let (mut before, mut ended) = (BTreeSet::new(), BTreeMap::new());
     loop {
         let mut found: BTreeSet<Identity> = orphans().iter().map(|entry| entry.process).collect();

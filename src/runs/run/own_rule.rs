@@ -1,18 +1,16 @@
 //! Lets a command of the user judge the finished history. `docs/reference/your-store.md` has the protocol.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Read as _, Seek as _};
-use std::os::unix::process::CommandExt as _;
-use std::path::Path;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_checker::Cancel;
 use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_knowledge::cluster::own_server::OwnRule;
-use quorate_knowledge::databases::own::Shell;
+use quorate_knowledge::cluster::secrets::Secrets;
 use quorate_knowledge::workloads::RunSpec;
-use quorate_nodes::live::LOGS;
+use quorate_nodes::live::{LOGS, RunPaths};
+use quorate_platform::process::{Process, Supervisor};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
@@ -48,8 +46,9 @@ enum Verdict {
 
 impl Run {
     /// Adds the answer of the rule to a run whose history is complete in its directory.
-    pub(crate) fn ask_rule(&mut self, workload: &RunSpec, dir: &Path, cancel: Cancel) {
-        let Some(rule) = workload.own_rule() else { return };
+    pub(crate) fn ask_rule(&mut self, workload: &RunSpec, paths: &RunPaths) {
+        let Some((rule, real)) = workload.own_rule().zip(workload.real()) else { return };
+        let dir = &paths.dir;
         let store = &mut self.timing.service.store;
         // It would take missing final operations for lost data.
         store.rule = Some(if self.stopped_at.is_some() {
@@ -57,10 +56,9 @@ impl Run {
         } else if store.lacks_final_own {
             RuleAnswer::Unknown("the rule was not asked, since its final operations did not end in time; raise `restart_timeout` in [clients]".to_owned())
         } else {
-            let mut variables =
-                workload.real().map(|real| real.spec.variables()).unwrap_or_default();
+            let mut variables = real.spec.variables();
             variables.push(("QUORATE_OBJECT", workload.clients.registers.object.name().to_owned()));
-            let ended = run(rule, &variables, dir, cancel)
+            let ended = run(rule, &variables, &real.spec.secrets, paths)
                 .unwrap_or_else(|error| Err(format!("cannot run: {error}")));
             let answer = ended.and_then(|(status, printed)| {
                 answer(status, &printed, lines(&dir.join("history.jsonl")))
@@ -76,24 +74,21 @@ impl Run {
 fn run(
     rule: &OwnRule,
     variables: &[(&str, String)],
-    dir: &Path,
-    cancel: Cancel,
+    secrets: &Secrets,
+    RunPaths { program, dir, cancel, .. }: &RunPaths,
 ) -> io::Result<Result<(ExitStatus, String), String>> {
     let (dir, mut output) = (dir.canonicalize()?, tempfile::tempfile()?);
     let log = dir.join(RULE_LOG);
     let mut command = Command::new("sh");
-    command.args(["-c", &rule.command]).envs(variables.iter().cloned()).process_group(0);
+    command.args(["-c", &rule.command]).envs(variables.iter().cloned()).envs(secrets.variables());
     command.env("QUORATE_HISTORY", dir.join("history.jsonl")).env("QUORATE_LOGS", dir.join(LOGS));
-    let mut shell = Shell(
-        command
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .stderr(File::create(&log)?)
-            .spawn()?,
-    );
+    // The supervisor ends all that the command has started, also if Quorate is killed.
+    let mut command = Supervisor::new(program).command(&command);
+    command.stdin(Stdio::null()).stdout(output.try_clone()?);
+    let mut process = Process::start_supervised(command, &log)?;
     let begun = Instant::now();
     let status = loop {
-        match shell.0.try_wait()? {
+        match process.ended() {
             Some(status) => break status,
             None if cancel.is_requested() => return Ok(Err("was interrupted".to_owned())),
             None if begun.elapsed() > rule.timeout => {
@@ -105,8 +100,10 @@ fn run(
             None => std::thread::sleep(POLL),
         }
     };
-    let (mut printed, errors) = (Vec::new(), fs::read(&log)?);
+    let (mut printed, mut errors) = (Vec::new(), fs::read(&log)?);
     output.rewind().and_then(|()| output.read_to_end(&mut printed))?;
+    secrets.mask().overwrite(&mut printed);
+    secrets.mask().overwrite(&mut errors);
     fs::write(&log, [&errors[..], &printed].concat())?;
     let [printed, errors] =
         [printed, errors].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());

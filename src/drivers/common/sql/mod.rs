@@ -9,6 +9,7 @@ use std::ops::Range;
 use quorate_checker::Datum;
 use quorate_harness::client::{Action, KnownError, Operation, Response, Transaction};
 use quorate_harness::protocol::{Key, Object};
+use quorate_knowledge::cluster::full::quoting_lack_of_room;
 use quorate_knowledge::databases::live::Cluster;
 
 use super::session::Broken;
@@ -87,7 +88,8 @@ async fn commit(session: &mut impl Transactional, result: Response) -> Result<Re
 /// Ends a transaction before its commit, so that it has failed whatever the error was.
 async fn abort(session: &mut impl Transactional, response: Response) -> Result<Response, Broken> {
     let is_in_doubt = matches!(response, Response::Error(error) if !error.is_definite);
-    roll_back(session, if is_in_doubt { Response::Error(&ROLLED_BACK) } else { response }).await
+    let rolled_back = quoting_lack_of_room(&ROLLED_BACK, response.error_text().unwrap_or_default());
+    roll_back(session, if is_in_doubt { Response::Error(rolled_back) } else { response }).await
 }
 
 /// Ends a transaction after an error, or the session if that fails: an isolated node of Galera refuses even `ROLLBACK`, and

@@ -1,5 +1,6 @@
 //! TLS connections.
 
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
 use std::{fmt, io};
@@ -16,7 +17,8 @@ use tokio_rustls::rustls::pki_types::pem::{self, PemObject as _};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+    CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore,
+    SignatureScheme, WantsVerifier,
 };
 
 use super::{Duplex, Stream, TlsFiles};
@@ -41,12 +43,7 @@ impl Tls {
         for certificate in certificates(&files.ca)? {
             roots.add(certificate).map_err(|error| in_file(&files.ca, &error))?;
         }
-        #[expect(deprecated, reason = "the default provider takes a minute to build")]
-        let provider = Arc::new(ring::default_provider());
-        let algorithms = provider.signature_verification_algorithms;
-        let config = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(io::Error::other)?;
+        let (config, algorithms) = builder().map_err(io::Error::other)?;
         let config = if checks_hostname {
             config.with_root_certificates(roots)
         } else {
@@ -68,10 +65,31 @@ impl Tls {
         Ok(Self { connector: TlsConnector::from(Arc::new(config)), host })
     }
 
+    /// Accepts any certificate. That protects against eavesdroppers, but not against an impostor.
+    pub(super) fn unverified(host: &str) -> Option<Self> {
+        let (config, algorithms) = builder().ok()?;
+        let verifier = Arc::new(AnyCertificate(algorithms));
+        let config =
+            config.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth();
+        // The name only lets a proxy choose the server, and none is sent for an address.
+        let host = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
+        Some(Self { connector: TlsConnector::from(Arc::new(config)), host })
+    }
+
     pub(super) async fn encrypt(&self, stream: impl Duplex + 'static) -> io::Result<Stream> {
         let connected = self.connector.connect(self.host.clone(), stream).await;
         Ok(Box::new(connected.map_err(with_remedy)?))
     }
+}
+
+fn builder()
+-> Result<(ConfigBuilder<ClientConfig, WantsVerifier>, WebPkiSupportedAlgorithms), Error> {
+    #[expect(deprecated, reason = "the default provider takes a minute to build")]
+    let provider = Arc::new(ring::default_provider());
+    let algorithms = provider.signature_verification_algorithms;
+    let config =
+        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+    Ok((config, algorithms))
 }
 
 /// Adds to the error of a handshake what the user can do about it.
@@ -136,6 +154,46 @@ impl ServerCertVerifier for AnyHost {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
+    }
+}
+
+/// Does not even read the certificate: a signature by an unknown key proves nothing, and rustls cannot parse the
+/// certificates of X.509 version 1, which `openssl x509 -req` makes.
+#[derive(Debug)]
+struct AnyCertificate(WebPkiSupportedAlgorithms);
+
+impl ServerCertVerifier for AnyCertificate {
+    fn verify_server_cert(
+        &self,
+        _own: &CertificateDer<'_>,
+        _intermediates: &[CertificateDer<'_>],
+        _name: &ServerName<'_>,
+        _ocsp: &[u8],
+        _now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _message: &[u8],
+        _certificate: &CertificateDer<'_>,
+        _signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        _message: &[u8],
+        _certificate: &CertificateDer<'_>,
+        _signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.supported_schemes()
     }
 }
 

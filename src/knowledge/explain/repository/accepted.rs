@@ -7,6 +7,7 @@ use quorate_harness::support::wording::list;
 use serde::{Deserialize, Serialize};
 
 use super::{Finding, Gate, Level, Report, earlier};
+use crate::toml_file::TomlFile;
 
 /// A file without a version has version 1, which lacks `deployed_by` and `text`. Version 2 lacks `key`.
 const VERSION: i64 = 3;
@@ -147,7 +148,7 @@ impl Accepted {
 }
 
 /// A file with further entries, each of which covers one open finding and nothing else. The user's own entries and comments stay.
-pub(super) fn extended(text: &str, report: &Report, reason: &str) -> String {
+pub(super) fn extended(text: &str, report: &Report, reason: &str) -> Result<String, String> {
     let entry = |path: &str, rule: &str| Entry {
         path: path.to_owned(),
         rule: Some(rule.to_owned()),
@@ -168,14 +169,13 @@ pub(super) fn extended(text: &str, report: &Report, reason: &str) -> String {
     accept.stable_sort();
     accept.dedup();
     if accept.is_empty() {
-        return text.to_owned();
+        return Ok(text.to_owned());
     }
-    let own: String = text
-        .split_inclusive('\n')
-        .filter(|line| !line.replace(' ', "").starts_with("version="))
-        .collect();
     let new = quorate_harness::support::toml_text::visible(
         &toml::to_string(&Accepted { version: None, accept }).expect("texts are valid in TOML"),
     );
-    format!("version = {VERSION}\n\n{}", format!("{}\n\n{new}", own.trim()).trim_start())
+    let mut file = TomlFile::parse(text)?;
+    file.set("version", VERSION);
+    file.append(&new)?;
+    Ok(file.text())
 }

@@ -131,7 +131,7 @@ impl Lint<'_> {
         text: &str,
         reason: &str,
     ) -> Result<String, String> {
-        Ok(accepted::extended(text, &self.examine(head, base, &Accepted::parse(text)?), reason))
+        accepted::extended(text, &self.examine(head, base, &Accepted::parse(text)?), reason)
     }
 
     fn examine(self, head: &Checkout, base: Option<&Checkout>, accepted: &Accepted) -> Report {

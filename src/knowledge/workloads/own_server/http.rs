@@ -10,10 +10,11 @@ use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 
 use super::objects::entry_for;
-use super::wrong;
+use super::{secrets, wrong};
 use crate::cluster::own_server::{
     HttpApi, NamedSettings, RequestTemplate, ResponsePattern, filled, variable_of, variables_in,
 };
+use crate::cluster::secrets::Secrets;
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::own::functions;
 use crate::workloads::client_program::patterns;
@@ -22,8 +23,8 @@ use crate::workloads::resolve::Resolved;
 
 #[derive(Deserialize)]
 struct Raw {
-    #[serde(default)]
-    headers: BTreeMap<String, String>,
+    /// Of any type, since the error of a deserialiser would quote a secret.
+    headers: Option<toml::Value>,
     value: Option<String>,
     siblings: Option<String>,
     context: Option<String>,
@@ -54,6 +55,16 @@ impl Raw {
     fn template(&self, name: &str) -> Option<&str> {
         self.templates.get(name)?.as_str()
     }
+
+    /// The names and values of the headers, in the order of their names.
+    fn headers(&self) -> Result<BTreeMap<&str, &str>, String> {
+        let Some(given) = &self.headers else { return Ok(BTreeMap::new()) };
+        let texts = |table: &'_ toml::Table| table.values().all(toml::Value::is_str);
+        let table = given.as_table().filter(|table| texts(table)).ok_or(
+            "`headers`: expected a table of texts, such as { Authorization = \"Bearer $TOKEN\" }",
+        )?;
+        Ok(table.iter().filter_map(|(name, value)| Some((&**name, value.as_str()?))).collect())
+    }
 }
 
 pub(super) fn api(
@@ -61,6 +72,7 @@ pub(super) fn api(
     spec: &ClusterSpec,
     settings: &NamedSettings,
     own_operations: &[&'static str],
+    found: &mut Secrets,
 ) -> Resolved<HttpApi> {
     let raw = file.get::<Raw>("server.http")?.ok_or_else(|| wrong(file, "http", "is missing"))?;
     if raw.value.siblings.is_some() || raw.value.context.is_some() {
@@ -76,7 +88,7 @@ pub(super) fn api(
             ));
         }
     }
-    checked(raw.value, spec, settings, own_operations)
+    checked(raw.value, spec, settings, own_operations, found)
         .map_err(|problem| wrong(file, "http", problem))
 }
 
@@ -201,7 +213,7 @@ fn templates(
 fn check_context(raw: &Raw) -> Result<(), String> {
     let has_it = |text: &str| variables_in(text).any(|name| name == "CONTEXT");
     let (is_in_headers, delete) =
-        (raw.headers.values().any(|value| has_it(value)), raw.template(functions::DELETE));
+        (raw.headers()?.values().any(|value| has_it(value)), raw.template(functions::DELETE));
     let problem = match (&raw.context, raw.template("write").is_some_and(has_it) || is_in_headers) {
         _ if raw.siblings.as_ref().is_some_and(|pointer| !pointer.starts_with('/')) => {
             "`siblings`: expected a JSON pointer, such as \"/values\" or \"/versions/*/value\""
@@ -221,31 +233,67 @@ fn check_context(raw: &Raw) -> Result<(), String> {
     Err(problem.to_owned())
 }
 
+/// The headers, with variables in the place of their secrets. No error quotes a value.
+fn headers(
+    raw: &Raw,
+    spec: &ClusterSpec,
+    settings: &[(&str, String)],
+    found: &mut Secrets,
+) -> Result<Vec<(String, String)>, String> {
+    let arguments = offered_calls(raw, spec).into_iter().flat_map(|call| call.arguments);
+    let arguments: Vec<String> = arguments.map(|name| name.to_ascii_uppercase()).collect();
+    let of_requests: Vec<&str> = (arguments.iter().map(String::as_str))
+        .chain(["KEY", "VALUE", "CONTEXT", "PROCESS"])
+        .chain(settings.iter().map(|(name, _)| *name))
+        .collect();
+    let mut headers = Vec::new();
+    for (name, value) in raw.headers()? {
+        if HeaderName::try_from(name).is_err() {
+            let name = name.split([':', ' ']).next().unwrap_or_default();
+            return Err(format!(
+                "`headers`: the name that begins with {name:?} is no valid header"
+            ));
+        }
+        let template = secrets::header((name, value), &of_requests, found)?;
+        let is_misspelt = |variable: &&str| {
+            variable.starts_with("QUORATE_")
+                && !secrets::is_for_secret(variable)
+                && found.value(variable).is_none()
+        };
+        if let Some(unknown) = found.names().find(is_misspelt).filter(|_| !settings.is_empty()) {
+            return Err(format!(
+                "`headers`: there is no variable ${unknown}; expected that of a setting"
+            ));
+        }
+        let of_secrets = found.variables().map(|(name, value)| (name, value.to_owned()));
+        let variables: Vec<(&str, String)> = settings.iter().cloned().chain(of_secrets).collect();
+        if HeaderValue::try_from(filled(&template, &variables)).is_err() {
+            return Err(format!(
+                "`headers`: {name} is no valid header; expected a value without line breaks or control characters"
+            ));
+        }
+        headers.push((name.to_owned(), template));
+    }
+    Ok(headers)
+}
+
 fn checked(
     raw: Raw,
     spec: &ClusterSpec,
     settings: &NamedSettings,
     own_operations: &[&'static str],
+    found: &mut Secrets,
 ) -> Result<HttpApi, String> {
     // If all values of a setting fit into a path or a header at once, then each one does.
     let settings: Vec<(&str, String)> =
         settings.0.iter().map(|(name, values)| (variable_of(name), values.concat())).collect();
     check_context(&raw)?;
-    let templates = templates(&raw, spec, &settings, own_operations)?;
-    let headers: Vec<(String, String)> = raw.headers.into_iter().collect();
-    for (name, value) in &headers {
-        let whole = filled(value, &settings);
-        if let Some(unknown) =
-            variables_in(&whole).find(|it| it.starts_with("QUORATE_") && !settings.is_empty())
-        {
-            return Err(format!(
-                "`headers`: there is no variable ${unknown}; expected that of a setting"
-            ));
-        }
-        if HeaderName::try_from(name).is_err() || HeaderValue::try_from(&whole).is_err() {
-            return Err(format!("`headers`: {name:?} = {value:?} is no valid header"));
-        }
-    }
+    let headers = headers(&raw, spec, &settings, found)?;
+    // A template may repeat the secret of a header.
+    let of_secrets = found.names().filter(|name| secrets::is_for_secret(name));
+    let variables: Vec<(&str, String)> =
+        settings.into_iter().chain(of_secrets.map(|name| (name, "1".to_owned()))).collect();
+    let templates = templates(&raw, spec, &variables, own_operations)?;
     let listed = |name: &str, given: Option<Vec<toml::Value>>, usual: &[u32]| match given {
         None => Ok(usual.iter().copied().map(ResponsePattern::Code).collect()),
         Some(given) => patterns(given).map_err(|problem| format!("`{name}`: {problem}")),

@@ -13,7 +13,7 @@ use quorate_harness::support::time::Nanos;
 use quorate_harness::world::LiveError;
 use quorate_knowledge::cluster::site::{Helper, Site};
 use quorate_knowledge::cluster::view::{Peer, View};
-use quorate_knowledge::databases::live::{Address, Cluster, Existing, TestData};
+use quorate_knowledge::databases::live::{Address, Cluster, Existing, PASSWORD, TestData};
 use quorate_knowledge::topology::Role;
 
 use super::super::background::Background;
@@ -75,6 +75,7 @@ pub fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveE
              torture`, or `quorate regress --against` with the workload"
         )));
     }
+    existing.spec().secrets.require().map_err(crate::live::no_login)?;
     let existing = &mut existing.clone();
     existing.real.spec_mut().is_read_only = members == Members::Answering;
     let mut search = Search { existing, data, requests: requests()?, asked: Vec::new() };
@@ -180,12 +181,31 @@ impl Search<'_> {
             });
             match answer {
                 Ok((at, view)) => {
-                    Asked { address, at: Some(at), view: view.recv().unwrap_or_else(late), inside }
+                    let view = view.recv().unwrap_or_else(late);
+                    Asked {
+                        address,
+                        at: Some(at),
+                        view: view.map_err(|error| self.for_user(error)),
+                        inside,
+                    }
                 }
                 Err(error) => Asked { address, at: None, view: Err(error), inside },
             }
         });
         Ok(asked.collect())
+    }
+
+    /// An error without the password, which a server may quote. If a password is what is missing, it says where to put one.
+    fn for_user(&self, error: io::Error) -> io::Error {
+        let said = error.to_string();
+        let mut text = self.existing.spec().secrets.mask().text(&said);
+        let has_password = self.existing.login.iter().any(|login| !login.password.is_empty());
+        if error.kind() == ErrorKind::PermissionDenied && !has_password && !text.contains(PASSWORD)
+        {
+            let cause = text.trim_end_matches('.');
+            text = format!("{cause}. If this needs a password or a token, set {PASSWORD}");
+        }
+        if text == said { error } else { io::Error::new(error.kind(), text) }
     }
 
     /// Asks the nodes of the URL until one answers: they may only just have been started.

@@ -1,6 +1,5 @@
 //! Whether a load fits into a cluster that already runs, beside the data of its applications.
 
-use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 use quorate_harness::support::text::warn_once;
@@ -8,12 +7,10 @@ use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::room::{Gauge, Limit, Room, Volume};
 use quorate_knowledge::databases::live::{Cluster, Existing};
 use quorate_platform::memory::show_bytes;
-use tokio::net::TcpStream;
 
-use super::discovery::{Members, discover};
-use super::reach::{connect, member, occupied, requests};
+use super::reach::{connect, occupied};
 use super::removal::exists_at_any;
-use super::{MAX_WAIT, test_data};
+use super::{CHANGE, MAX_WAIT, test_data};
 use crate::live::background::Background;
 
 /// A load may take this part (1/n) of the free room. The rest is for the applications, and for errors of the estimate.
@@ -23,6 +20,8 @@ const LARGE_BYTES: u64 = 50 << 20;
 /// The same if a node may evict keys, and hides whether it is about to. Nothing could stop the load there.
 const LARGE_BYTES_IF_EVICTING: u64 = 2 << 20;
 const OPTION: &str = "--allow-full";
+const SMALLER_LOAD: &str =
+    "Use smaller values or fewer keys, clients or operations, make room, or take the risk with";
 
 /// A node that has told its room.
 pub(super) struct Measured {
@@ -40,8 +39,8 @@ pub struct Fit {
     why_unknown: String,
     /// Whether a node that may evict keys has not told its room.
     may_evict_unseen: bool,
-    /// For a dry run, why the test data cannot be created.
-    occupied: Option<String>,
+    /// Why a node that hides its limit would not reserve the room for the load, in its words.
+    unreserved: Option<String>,
     pub(super) allows_full: bool,
 }
 
@@ -52,7 +51,14 @@ impl Fit {
         (cluster, requests): (&Cluster, &Background),
         volume: &Volume,
     ) -> Self {
-        let mut fit = Self::unknown(existing, volume, "this database does not tell it");
+        let mut fit = Self {
+            bytes: test_data(&existing.real).footprint(volume, existing.spec()),
+            measured: Vec::new(),
+            why_unknown: "this database does not tell it".to_owned(),
+            may_evict_unseen: false,
+            unreserved: None,
+            allows_full: existing.spec().allows_full,
+        };
         let ask = |node| {
             let mut gauge = test_data(&existing.real).gauge(cluster, node)?;
             let may_evict = gauge.may_evict();
@@ -69,7 +75,7 @@ impl Fit {
             fit.may_evict_unseen |= may_evict && !matches!(answer, Ok(Ok(_)));
             fit.why_unknown = match answer {
                 Ok(Ok((gauge, room))) => {
-                    let why = format!("{node} has no limit of its own");
+                    let why = format!("{node} tells no limit");
                     fit.measured.insert(0, Measured { node, gauge, room });
                     why
                 }
@@ -83,41 +89,37 @@ impl Fit {
         fit
     }
 
-    fn unknown(existing: &Existing, volume: &Volume, why: &str) -> Self {
-        Self {
-            bytes: test_data(&existing.real).footprint(volume, existing.spec()),
-            measured: Vec::new(),
-            why_unknown: why.to_owned(),
-            may_evict_unseen: false,
-            occupied: None,
-            allows_full: existing.spec().allows_full,
+    /// The room for all that a command will write. Fails if the cluster has test data already, which may be what takes
+    /// the room. A dry run may create nothing.
+    pub fn of_command(
+        existing: &Existing,
+        volume: &Volume,
+        may_create: bool,
+    ) -> Result<Self, LiveError> {
+        let (cluster, requests) = connect(existing)?;
+        let data = test_data(&existing.real);
+        // The first shard of a comparison creates the test data for the others.
+        let is_owner = !existing.spec().is_guest;
+        if is_owner && exists_at_any(&requests, &cluster, data)? {
+            return Err(occupied(existing, data.home()));
         }
-    }
-
-    /// For a dry run, which only reads, and also has a plan for a cluster that is out of reach.
-    pub fn of_plan(existing: &Existing, volume: &Volume) -> Self {
-        let read = || {
-            // Discovery would wait for nodes that are starting.
-            if !is_listening(existing) {
-                return Err("no node answers".to_owned());
-            }
-            let discovered =
-                discover(existing, Members::Answering).map_err(|error| error.to_string())?;
-            let (cluster, requests) = connect(&discovered).map_err(|error| error.to_string())?;
-            let mut fit = Self::read(&discovered, (&cluster, &requests), volume);
-            fit.occupied =
-                occupation(&discovered, (&cluster, &requests)).map(|error| error.to_string());
-            Ok(fit)
-        };
-        read().unwrap_or_else(|why| Self::unknown(existing, volume, &why))
+        let mut fit = Self::read(existing, (&cluster, &requests), volume);
+        if is_owner
+            && !fit.allows_full
+            && fit.refusal().is_none()
+            && let Some(mut gauge) = data.gauge(&cluster, 0)
+        {
+            let bytes = fit.bytes.saturating_mul(SHARE);
+            let answer =
+                requests.answer(async move { gauge.refusal_of(bytes, may_create).await }, CHANGE);
+            fit.unreserved = answer.recv().ok().and_then(Result::ok).flatten();
+        }
+        Ok(fit)
     }
 
     /// Fails unless all that a command will write fits. Each of its runs checks its own load again.
     pub fn require(existing: &Existing, volume: &Volume) -> Result<(), LiveError> {
-        let (cluster, requests) = connect(existing)?;
-        let admitted = Self::read(existing, (&cluster, &requests), volume).admit();
-        // The data of a killed run may be what takes the room.
-        admitted.map_err(|refusal| occupation(existing, (&cluster, &requests)).unwrap_or(refusal))
+        Self::of_command(existing, volume, true)?.admit()
     }
 
     /// Fails if the load is refused, and warns if it goes ahead blindly.
@@ -148,13 +150,19 @@ impl Fit {
             }
         }
         let size = show_size(self.bytes);
+        if let Some(said) = &self.unreserved {
+            return Some(format!(
+                "the load does not fit. It takes about {size}, and may take half of the free room. The store has less than \
+                 twice that size free: \"{said}\". {SMALLER_LOAD} {OPTION}"
+            ));
+        }
         let large = if self.may_evict_unseen { LARGE_BYTES_IF_EVICTING } else { LARGE_BYTES };
         match self.tightest() {
             _ if self.allows_full => None,
             Some((Measured { node, .. }, limit)) if self.bytes > limit.free / SHARE => {
                 Some(format!(
                     "the load does not fit. It takes about {size}, and may take half of the free room: {}. When {node} is \
-                     full, it {}. Use fewer keys, clients or operations, make room, or take the risk with {OPTION}",
+                     full, it {}. {SMALLER_LOAD} {OPTION}",
                     free_room(node, limit),
                     limit.when_full
                 ))
@@ -172,41 +180,27 @@ impl Fit {
     /// The lines of a dry run, each with its label.
     pub fn entries(&self) -> Vec<(&'static str, String)> {
         let room = match self.tightest() {
+            _ if self.unreserved.is_some() => {
+                format!("less than {}", show_size(self.bytes.saturating_mul(SHARE)))
+            }
             Some((Measured { node, .. }, limit)) => free_room(node, limit),
             None => format!("unknown: {}", self.why_unknown),
         };
         let mut entries =
             vec![("data size", format!("about {}", show_size(self.bytes))), ("free room", room)];
-        if let Some(refusal) = self.occupied.clone().or_else(|| self.refusal()) {
-            entries.push(("refused", format!("Nothing would be written, because {refusal}.")));
-        } else if self.allows_full {
+        if self.allows_full {
             let risk =
                 format!("With {OPTION}, the load may fill the store, which can lose other data.");
             entries.push(("risk", risk));
         }
         entries
     }
-}
 
-/// The error for test data that is already there. The first shard of a comparison creates it for the others.
-fn occupation(
-    existing: &Existing,
-    (cluster, requests): (&Arc<Cluster>, &Background),
-) -> Option<LiveError> {
-    let data = test_data(&existing.real);
-    let is_occupied =
-        !existing.spec().is_guest && matches!(exists_at_any(requests, cluster, data), Ok(true));
-    is_occupied.then(|| occupied(existing, data.home()))
-}
-
-/// Whether any node of the URL accepts a connection.
-fn is_listening(existing: &Existing) -> bool {
-    let Ok(requests) = requests() else { return false };
-    let port = test_data(&existing.real).port();
-    let members = existing.nodes.iter().filter_map(|address| member(existing, address).ok());
-    let attempts: Vec<_> =
-        members.map(|node| requests.answer(TcpStream::connect(node.at(port)), MAX_WAIT)).collect();
-    attempts.iter().any(|attempt| matches!(attempt.recv(), Ok(Ok(_))))
+    /// Fails as the command would.
+    pub fn predict(&self) -> Result<(), LiveError> {
+        let refusal = self.refusal().map(|why| format!("the load would be refused, because {why}"));
+        refusal.map_or(Ok(()), |refusal| Err(LiveError::no_room(refusal)))
+    }
 }
 
 pub(super) fn free_room(node: &str, limit: &Limit) -> String {

@@ -3,10 +3,13 @@
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use quorate_harness::client::{Client, Request, Response};
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::wording::counted;
 use quorate_harness::world::LiveError;
+use quorate_knowledge::cluster::full::is_lack_of_room;
 use quorate_knowledge::databases::live::room::Room;
+use quorate_knowledge::databases::live::{AnyClient, Cluster};
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
@@ -32,6 +35,39 @@ impl Halt {
 
     pub(in crate::live) fn error(&self) -> Option<LiveError> {
         self.0.get().map(|why| LiveError::no_room(format!("the load was stopped, because {why}")))
+    }
+}
+
+/// A client that stops the load at the first refusal for lack of room. No reading sees every limit, or sees it in time.
+pub(in crate::live) struct HaltingClient {
+    pub(in crate::live) inner: AnyClient,
+    pub(in crate::live) cluster: Arc<Cluster>,
+    pub(in crate::live) halt: Halt,
+}
+
+impl Client for HaltingClient {
+    async fn invoke(&mut self, request: Request) -> Response {
+        if self.halt.is_due() {
+            // The runner only notices at its next look, and must not record this as a failure of the store.
+            return std::future::pending().await;
+        }
+        let response = self.inner.invoke(request).await;
+        if let Some(said) = response.error_text().filter(|said| is_lack_of_room(said)) {
+            let node = &self.cluster.node(request.node).name;
+            let _ = self.halt.0.set(format!(
+                "{node} has refused a write for lack of room: \"{said}\". The writes of your applications may have been \
+                 refused too. Make room, or use a smaller load"
+            ));
+        }
+        response
+    }
+
+    async fn idle(&mut self) {
+        self.inner.idle().await;
+    }
+
+    fn disconnect(&mut self) {
+        self.inner.disconnect();
     }
 }
 

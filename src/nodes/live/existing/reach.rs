@@ -99,12 +99,12 @@ pub(super) fn member(existing: &Existing, address: &Address) -> Result<Member, L
         .map_or_else(|| resolve(host), Ok)
         .map_err(|error| LiveError::Unreachable { node: name.clone(), at: host.clone(), error })?;
     let url = existing.parsed();
-    let access = Access::with_tls(
-        existing.login.clone(),
-        existing.tls.as_ref(),
-        host,
-        url.checks_hostname(),
-    );
+    let login = existing.login.clone();
+    let access = match &existing.tls {
+        Some(files) => Access::with_tls(login, Some(files), host, url.checks_hostname(files)),
+        None if url.is_tls_off() => Access::new(login, None, host),
+        None => Ok(Access::with_tls_if_offered(login, host)),
+    };
     let mut access = access.map_err(|error| LiveError::SetUp { what: "TLS", error })?;
     (access.path, access.options, access.spec) =
         (url.path, url.options, Some(Arc::clone(&existing.real.spec)));

@@ -78,9 +78,7 @@ pub(super) fn output_until(
     cancel: Cancel,
 ) -> Result<String, String> {
     output_after(command, &|process| {
-        let kill = format!("kill -s TERM -- -{}", process.id());
-        let watchdog = Watchdog::start(Path::new("/dev/null"), &kill, &[], &[])
-            .map_err(|error| error.to_string())?;
+        let watchdog = Watchdog::stopping(process).map_err(|error| error.to_string())?;
         let begun = Instant::now();
         while process.ended().is_none() && !cancel.is_requested() && begun.elapsed() < max_wait {
             thread::sleep(Duration::from_millis(10));
@@ -152,6 +150,12 @@ impl Watchdog {
         start(shell, log)
             .map(Self)
             .map_err(|error| LiveError::SetUp { what: "the watchdog of a fault", error })
+    }
+
+    /// One that stops another process and its group.
+    pub(super) fn stopping(process: &Process) -> Result<Self, LiveError> {
+        let kill = format!("kill -s TERM -- -{}", process.id());
+        Self::start(Path::new("/dev/null"), &kill, &[], &[])
     }
 
     /// Makes the process execute its command, and lets it outlive the harness.

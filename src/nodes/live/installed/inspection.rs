@@ -52,7 +52,7 @@ impl Servers for Installed {
             disk.mount()?;
             disk.free();
         }
-        super::setup::pack(self.cluster.node(id), file, bytes_max)
+        super::setup::pack(self.cluster.node(id), self.real.spec.secrets.mask(), file, bytes_max)
     }
 
     fn replica(&mut self, id: NodeId, limit: Nanos) -> Result<Option<Replica>, String> {

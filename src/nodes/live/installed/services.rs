@@ -69,7 +69,8 @@ impl Installed {
             )?;
             if let Some(init) = of_service(&self.cluster, &service, "init") {
                 let name = command_of("services", &service.name, "init");
-                self.ask(Box::pin(complete(init, name)), self.max_wait).map_err(unprepared)?;
+                let done = async move { complete(init, &service, name).await };
+                self.ask(Box::pin(done), self.max_wait).map_err(unprepared)?;
             }
         }
         Ok(())
@@ -88,6 +89,7 @@ impl Installed {
         inside.envs(command.get_envs().filter_map(|(key, value)| Some((key, value?))));
         let log = self.dir.join(LOGS).join(format!("{}.log", member.name));
         let started = Process::start_alone(self.supervisor.command(&inside), &log);
+        let started = started.map(|process| process.with_mask(self.real.spec.secrets.mask()));
         *process =
             Some(started.map_err(|error: io::Error| LiveError::Start {
                 node: member.name.clone(),
@@ -115,7 +117,7 @@ impl Installed {
 
 async fn is_ready(cluster: Arc<Cluster>, service: Member) -> Result<(), String> {
     if let Some(ready) = of_service(&cluster, &service, "ready") {
-        return complete(ready, command_of("services", &service.name, "ready")).await;
+        return complete(ready, &service, command_of("services", &service.name, "ready")).await;
     }
     let address = service.at(service.port.unwrap_or_default());
     let refused = |_| {

@@ -112,7 +112,7 @@ impl<'b> BenchmarkCluster<'b> {
     /// So no row is measured in vain.
     pub(super) fn check_cluster(&self) -> Result<(), LiveError> {
         for existing in self.plan.rows.iter().filter_map(|row| row.workload.existing()) {
-            Testbed::check_settings(&self.place, existing)?;
+            Testbed::check_settings(existing, self.place.cancel)?;
         }
         let existing = self.plan.rows.first().and_then(|row| row.workload.existing());
         existing.map_or(Ok(()), |existing| Fit::require(existing, &self.plan.volume()))

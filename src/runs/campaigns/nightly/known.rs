@@ -9,6 +9,8 @@ use serde::Deserialize;
 use toml::Spanned;
 use toml::value::Datetime;
 
+use crate::store::{date, now};
+
 /// The known findings by identifier.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Known(pub(super) SortedMap<String, Entry>);
@@ -50,6 +52,12 @@ impl Known {
 
     pub fn has(&self, id: &str) -> bool {
         self.0.contains_key(id)
+    }
+
+    /// Whether it has an entry whose last day is over.
+    pub fn has_expired(&self, id: &str) -> bool {
+        let today = &date(now())[..10];
+        self.0.get(id).and_then(|entry| entry.expires.as_deref()).is_some_and(|day| day < today)
     }
 
     /// Errors begin with the number of their line.

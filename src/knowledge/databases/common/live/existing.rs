@@ -6,7 +6,6 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::nemesis::{FaultKind, FaultSchedule};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::wording::list;
@@ -15,6 +14,7 @@ use super::room::{Gauge, Volume};
 use super::url::{Dialect, MEMBERS, Url};
 use super::{Cluster, Modes, Pending, RealCluster, Removed, Statements, System};
 use crate::cluster::endpoint::{Login, TlsFiles};
+pub use crate::cluster::secrets::{PASSWORD, PASSWORD_FILE};
 use crate::cluster::site::Helper;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, Stored, View};
@@ -159,11 +159,6 @@ pub struct Address {
     pub port: Option<u16>,
 }
 
-/// The environment variable with the password of a cluster.
-pub const PASSWORD: &str = "QUORATE_PASSWORD";
-/// The environment variable that names a file with the password.
-pub const PASSWORD_FILE: &str = "QUORATE_PASSWORD_FILE";
-
 /// The faults of existing clusters, each with the names of the commands that begin and end it.
 pub const COMMANDS: [(&FaultKind, &str, &str); 3] = [
     (&FaultKind::CRASH, "kill", "start"),
@@ -207,10 +202,11 @@ impl Existing {
     /// [`PASSWORD_FILE`] names. The error says what would be right.
     pub fn parse(url: &str) -> Result<Self, String> {
         let (mut url, password) = Url::parse(url)?;
-        let login = url.complete(password)?;
+        let mut real = RealCluster::of(url.system);
+        let login = url.complete(password, &mut real.spec_mut().secrets)?;
         let (commands, statements) = (BTreeMap::new(), Statements::default());
         Ok(Self {
-            real: RealCluster::of(url.system),
+            real,
             url: url.to_string(),
             login,
             tls: url.tls()?,
@@ -254,7 +250,7 @@ impl Existing {
     pub fn tests_all_members(&self) -> bool {
         match self.parsed().option(&[MEMBERS]) {
             Some(members) => members == "all",
-            None => self.nodes.len() == 1 && !before_0_2(),
+            None => self.nodes.len() == 1,
         }
     }
 

@@ -78,4 +78,4 @@ impl UnderLoad {
 }
 
 /// The largest value in bytes, which every system with padded values accepts by default.
-pub const VALUE_SIZE_MAX: usize = 256 << 10;
+pub const VALUE_SIZE_MAX: usize = 512_000;

@@ -41,7 +41,7 @@ pub use release::{Build, BuildError, Release};
 pub use removed::Removed;
 pub use room::Volume;
 pub use statements::{STATEMENTS, Statements};
-pub use url::{Dialect, HOSTNAME, MEMBERS, UrlOption};
+pub use url::{Dialect, HOSTNAME, MEMBERS, Url, UrlOption};
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

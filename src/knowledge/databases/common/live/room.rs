@@ -40,7 +40,7 @@ impl Volume {
 /// What a node says about its room.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Room {
-    /// `None` if the node has no limit of its own. Its machine still has one.
+    /// `None` if the node tells no limit. Its machine still has one.
     pub limit: Option<Limit>,
     /// The keys that it has evicted since it started.
     pub evicted_keys: u64,
@@ -59,12 +59,18 @@ pub struct Limit {
     pub when_full: String,
 }
 
-pub type Reading<'g> = Pin<Box<dyn Future<Output = io::Result<Room>> + Send + 'g>>;
+pub type Reading<'g, T = Room> = Pin<Box<dyn Future<Output = io::Result<T>> + Send + 'g>>;
 
 /// Reads the room of one node, again and again. It keeps its connection, since a login can cost more than the whole load.
 pub trait Gauge: Send {
     /// Changes nothing. A reading may be dropped at any time, so a gauge only keeps a connection that has answered.
     fn read(&mut self) -> Reading<'_>;
+
+    /// For a store that hides its limit, but says whether it could reserve so many bytes: its refusal, if it could not.
+    /// It may create test data for a moment if `may_create`.
+    fn refusal_of(&mut self, _bytes: u64, _may_create: bool) -> Reading<'_, Option<String>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
 
     /// Whether such a node may make room by deleting other data.
     fn may_evict(&self) -> bool {

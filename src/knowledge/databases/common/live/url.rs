@@ -1,18 +1,18 @@
 //! The URL of a cluster that already runs: `SCHEME://USER:PASSWORD@NODE,NODE/PATH?OPTION=VALUE`.
 
 use std::collections::BTreeMap;
+use std::env;
 use std::fmt::{self, Write as _};
 use std::net::Ipv6Addr;
 use std::path::{Path, PathBuf};
-use std::{env, fs};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::protocol::NODE_COUNT_MAX;
 use quorate_harness::support::wording::list;
 
-use super::{Address, PASSWORD, PASSWORD_FILE, System};
+use super::{Address, PASSWORD, System};
 use crate::cluster::endpoint::{Login, TlsFiles};
+use crate::cluster::secrets::{Secrets, from_environment, whole_variable};
 use crate::cluster::view::host_and_port;
 
 /// What the URLs of a system may have besides nodes and a login.
@@ -28,10 +28,12 @@ pub struct Dialect {
     /// Its own options.
     pub options: &'static [UrlOption],
     /// The environment variables of its usual clients, each with what it supplies if the URL does not: `user`,
-    /// `password`, `path`, or an option.
+    /// `password`, `path`, an option, or a flag that asks for TLS: `tls` if it is true, `plaintext` if it is false.
     pub variables: &'static [(&'static str, &'static str)],
     /// Whether a user without a password is a token, which must stay secret.
     pub has_tokens: bool,
+    /// The file in the home directory whose authorities its usual client trusts, unless the URL names others.
+    pub usual_authorities: Option<&'static str>,
 }
 
 /// An option in the query of a URL.
@@ -55,6 +57,7 @@ impl Dialect {
         options: &[],
         variables: &[],
         has_tokens: false,
+        usual_authorities: None,
     };
 }
 
@@ -101,6 +104,17 @@ const GENERAL: &[UrlOption] = &[
     UrlOption::new("tlsCertificateKeyFile", &[]),
 ];
 
+/// The options that say whether connections have TLS.
+const TLS_MODES: [&str; 4] = ["sslmode", "ssl-mode", "tls", "ssl"];
+
+/// What a URL says about TLS, from the least safe to the safest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum TlsMode {
+    Off,
+    IfOffered,
+    Required,
+}
+
 /// Where operating systems keep the certificates that they trust.
 const BUNDLES: [&str; 3] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
@@ -116,6 +130,8 @@ pub struct Url {
     scheme: String,
     /// The user, percent-encoded.
     user: String,
+    /// The variable that stands in the place of the password, as in `me:$PASSWORD@`.
+    password_variable: Option<String>,
     pub nodes: Vec<Address>,
     pub path: String,
     pub options: BTreeMap<&'static str, String>,
@@ -145,6 +161,7 @@ impl Url {
             dialect: system.test_data.map_or(&Dialect::PLAIN, |data| data.dialect()),
             scheme: system.facts().name.to_owned(),
             user: String::new(),
+            password_variable: None,
             nodes: Vec::new(),
             path: String::new(),
             options: BTreeMap::new(),
@@ -185,7 +202,7 @@ impl Url {
                 .to_owned());
         }
         let (user, mut password) = match login.split_once(':') {
-            Some((user, password)) => (user, Some(decoded(password))),
+            Some((user, password)) => (user, Some(password)),
             None => (login, None),
         };
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
@@ -201,11 +218,32 @@ impl Url {
                     .replace([':'], "%3A")
                     .replace('/', "%2F")
                     .clone_into(&mut url.user),
-                "password" => password = Some(decoded(value)),
+                "password" => password = Some(value),
                 _ => url.set(&decoded(name), &decoded(value))?,
             }
         }
-        Ok((url, password))
+        let token;
+        if url.dialect.has_tokens && password.is_none() && whole_variable(&url.user).is_some() {
+            token = std::mem::take(&mut url.user);
+            password = Some(&token);
+        }
+        url.password_variable = password.and_then(whole_variable).map(str::to_owned);
+        let literal = password.filter(|_| url.password_variable.is_none()).map(decoded);
+        Ok((url, literal))
+    }
+
+    /// A URL with a variable in the place of its password or token, so that it can be shown and pasted. `None` if the text
+    /// is no URL, or has no such secret.
+    pub fn with_password_variable(text: &str) -> Option<String> {
+        let (mut url, password) = Self::parse(text).ok()?;
+        if password.is_none() {
+            if !url.dialect.has_tokens || url.user.is_empty() || url.password_variable.is_some() {
+                return None;
+            }
+            url.user.clear();
+        }
+        url.password_variable = Some(PASSWORD.to_owned());
+        Some(url.to_string())
     }
 
     fn set_path(&mut self, path: &str) -> Result<(), String> {
@@ -248,22 +286,40 @@ impl Url {
     }
 
     /// Adds what the environment supplies, and returns the login; `None` if there is neither a user nor a password.
-    pub(crate) fn complete(&mut self, password: Option<String>) -> Result<Option<Login>, String> {
-        let mut password = password.map_or_else(secret, |password| Ok(Some(password)))?;
-        // Releases before 0.2.0 ignore these, so a job may have set them for another database.
-        let variables = if before_0_2() { &[] } else { self.dialect.variables };
-        for (variable, what) in variables {
+    pub(crate) fn complete(
+        &mut self,
+        password: Option<String>,
+        secrets: &mut Secrets,
+    ) -> Result<Option<Login>, String> {
+        let mut password = match (password, &self.password_variable) {
+            (Some(literal), _) => Some(literal),
+            (None, Some(variable)) => {
+                secrets.refer_to(variable, "the password of the URL")?;
+                Some(secrets.value(variable).unwrap_or_default().to_owned())
+            }
+            (None, None) => from_environment(PASSWORD)?,
+        };
+        let mut origin = PASSWORD;
+        for (variable, what) in self.dialect.variables {
             let Some(value) = env::var(variable).ok().filter(|value| !value.is_empty()) else {
                 continue;
             };
             match *what {
-                "password" => password = password.or(Some(value)),
+                "password" if password.is_none() => (password, origin) = (Some(value), variable),
                 "user" if self.user.is_empty() => {
                     self.user =
                         utf8_percent_encode(&value, ESCAPED).to_string().replace('/', "%2F");
                 }
                 "path" if self.path.is_empty() => self.path = value,
-                "user" | "path" => {}
+                "password" | "user" | "path" => {}
+                // As in the vendors' clients, the URL has the last word.
+                "sslmode" | "tls" | "plaintext" if self.tls_mode().is_some() => {}
+                "tls" | "plaintext" => {
+                    let is_true = ["1", "t", "true"].contains(&value.to_lowercase().as_str());
+                    if is_true == (*what == "tls") {
+                        self.set("tls", "true")?;
+                    }
+                }
                 name if self.options.contains_key(name) => {}
                 name => {
                     self.set(name, &value).map_err(|problem| format!("{variable}: {problem}"))?;
@@ -273,6 +329,15 @@ impl Url {
         if self.dialect.has_tokens && password.is_none() && !self.user.is_empty() {
             password = Some(decoded(&std::mem::take(&mut self.user)));
         }
+        if let Some(secret) = &password
+            && self.dialect.has_tokens
+            && self.password_variable.is_none()
+        {
+            // Otherwise, the stored URL would seem to need no login, or to have its user as a token.
+            self.password_variable =
+                Some(secrets.add_literal(origin, "the secret of the URL", secret));
+        }
+        secrets.hide(password.as_deref().unwrap_or_default());
         let has_login = !self.user.is_empty() || password.is_some();
         Ok(has_login
             .then(|| Login { user: decoded(&self.user), password: password.unwrap_or_default() }))
@@ -291,39 +356,62 @@ impl Url {
                 return Err("found only one of a certificate and its key; expected both".to_owned());
             }
         };
-        let ca =
-            path(&["sslrootcert", "ssl-ca", "tlsCAFile"]).filter(|ca| ca != Path::new("system"));
-        let is_wanted = match self.option(&["sslmode", "ssl-mode", "tls", "ssl"]) {
-            Some("disable" | "DISABLED" | "false") => false,
-            None | Some("allow" | "prefer" | "PREFERRED") => {
+        let ca = path(&["sslrootcert", "ssl-ca", "tlsCAFile"]);
+        let is_wanted = match self.tls_mode() {
+            Some(TlsMode::Off) => false,
+            None | Some(TlsMode::IfOffered) => {
                 ca.is_some()
                     || identity.is_some()
                     || self.dialect.tls_schemes.contains(&self.scheme.as_str())
             }
-            Some(_) => true,
+            Some(TlsMode::Required) => true,
         };
+        let usual = || Some(env::home_dir()?.join(self.dialect.usual_authorities?));
+        let ca = ca.or_else(|| usual().filter(|file| file.exists()));
         let bundle = || {
             let found = BUNDLES.into_iter().find(|path| Path::new(path).exists());
             env::var_os("SSL_CERT_FILE")
                 .map_or_else(|| found.unwrap_or(BUNDLES[0]).into(), PathBuf::from)
         };
-        Ok(is_wanted.then(|| TlsFiles { ca: ca.unwrap_or_else(bundle), identity }))
+        let ca = ca.filter(|ca| ca != Path::new("system")).unwrap_or_else(bundle);
+        Ok(is_wanted.then_some(TlsFiles { ca, identity }))
+    }
+
+    /// `None` if no option says it. If several contradict each other, the safest one counts.
+    fn tls_mode(&self) -> Option<TlsMode> {
+        let mode = |name: &str| match self.option(&[name])? {
+            "disable" | "DISABLED" | "false" => Some(TlsMode::Off),
+            "allow" | "prefer" | "PREFERRED" => Some(TlsMode::IfOffered),
+            _ => Some(TlsMode::Required),
+        };
+        TLS_MODES.into_iter().filter_map(mode).max()
+    }
+
+    /// Whether the user has turned TLS off.
+    pub fn is_tls_off(&self) -> bool {
+        self.tls_mode() == Some(TlsMode::Off)
     }
 
     /// Whether the certificate of a node must have the name of its host.
-    pub fn checks_hostname(&self) -> bool {
-        !matches!(
-            self.option(&[HOSTNAME, "tlsAllowInvalidHostnames", "sslmode", "ssl-mode"]),
-            Some("skip" | "true" | "verify-ca" | "VERIFY_CA")
-        )
+    pub fn checks_hostname(&self, files: &TlsFiles) -> bool {
+        match self.option(&[HOSTNAME, "tlsAllowInvalidHostnames", "sslmode", "ssl-mode"]) {
+            Some("skip" | "true") => false,
+            // Anybody gets a certificate from a public authority, so the vendors' clients do not trust those in this mode.
+            Some("verify-ca" | "VERIFY_CA") => {
+                BUNDLES.iter().any(|path| files.ca == Path::new(path))
+            }
+            _ => true,
+        }
     }
 }
 
 impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}://", self.scheme)?;
-        if !self.user.is_empty() {
-            write!(f, "{}@", self.user)?;
+        match &self.password_variable {
+            Some(variable) => write!(f, "{}:${{{variable}}}@", self.user)?,
+            None if !self.user.is_empty() => write!(f, "{}@", self.user)?,
+            None => {}
         }
         f.write_str(&self.nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))?;
         if !self.path.is_empty() {
@@ -335,18 +423,6 @@ impl fmt::Display for Url {
         }
         Ok(())
     }
-}
-
-/// The password in the environment, or in the file that it names.
-fn secret() -> Result<Option<String>, String> {
-    let trimmed = |text: String| text.trim_end_matches(['\r', '\n']).to_owned();
-    if let Ok(password) = env::var(PASSWORD) {
-        return Ok(Some(trimmed(password)));
-    }
-    let Some(path) = env::var_os(PASSWORD_FILE) else { return Ok(None) };
-    let text = fs::read_to_string(&path);
-    let text = text.map_err(|error| format!("{PASSWORD_FILE}={}: {error}", path.display()))?;
-    Ok(Some(trimmed(text)))
 }
 
 fn addresses(text: &str) -> Result<Vec<Address>, String> {

@@ -1,7 +1,7 @@
 //! The shell commands of a server of the user, and their variables.
 
 use std::fs::File;
-use std::io::{self, Read as _, Seek as _};
+use std::io::{self, Read as _, Seek as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -74,6 +74,7 @@ pub(super) fn start(cluster: &Cluster, node: NodeId, start: Start) -> io::Result
     let mut command = Command::new("sh");
     command.args(["-c", INIT, special.or(server.command("start")).unwrap_or_default()]);
     command.envs(address_variables(cluster, node)).env("QUORATE_DIR", &cluster.node(node).dir);
+    command.envs(cluster.spec().secrets.variables());
     command.env("QUORATE_START", how).current_dir(std::env::current_dir()?);
     Ok(command)
 }
@@ -100,7 +101,8 @@ pub fn start_of_service(cluster: &Cluster, service: &Member) -> Command {
     let mut command = Command::new("sh");
     command
         .args(["-c", INIT, script.unwrap_or_default()])
-        .envs(service_variables(cluster, service));
+        .envs(service_variables(cluster, service))
+        .envs(cluster.spec().secrets.variables());
     command
 }
 
@@ -112,14 +114,18 @@ pub fn of_service(cluster: &Cluster, service: &Member, field: &str) -> Option<Co
     Some(command)
 }
 
-/// A shell in the network of the thread that starts it. Dropping it kills its processes.
+/// A shell in the network of the thread that starts it. Dropping it kills it, unless it has exited. What it has left in the
+/// background ends with the run.
 #[derive(Debug)]
 pub struct Shell(pub Child);
 
 impl Shell {
     /// The command for a shell that can use the names of the nodes as host names, if Quorate has started them.
     pub fn command(script: &str, member: &Member) -> Command {
-        const WITH_HOSTS: &str = "mount --bind \"$1\" /etc/hosts && exec sh -c \"$0\"";
+        // Each waits for the line of `spawn`, so that it starts no process before it has the mark of the run.
+        const PLAIN: &str = "read -r line && exec sh -c \"$0\"";
+        const WITH_HOSTS: &str =
+            "read -r line && mount --bind \"$1\" /etc/hosts && exec sh -c \"$0\"";
         let mut command = Command::new(if is_started(member) { "unshare" } else { "sh" });
         if is_started(member) {
             // Otherwise a disk that lost its power would stay mounted here.
@@ -128,10 +134,20 @@ impl Shell {
             // A proxy cannot be reached from the network of the nodes.
             command.env("no_proxy", "*").env("NO_PROXY", "*");
         } else {
-            command.args(["-c", script]);
+            command.args(["-c", PLAIN, script]);
         }
+        command.envs(member.access.spec.iter().flat_map(|spec| spec.secrets.variables()));
         command.process_group(0);
         command
+    }
+
+    /// Starts a command for a member, with a pipe as its standard input.
+    pub fn spawn(command: &mut Command, member: &Member) -> io::Result<Self> {
+        let mut shell = Self(command.stdin(Stdio::piped()).spawn()?);
+        // Both only fail if it has exited already, and its status says why.
+        let _ = member.access.mark.map(|mark| mark.give(&shell.0));
+        let _ = shell.0.stdin.as_mut().map(|input| input.write_all(b"\n"));
+        Ok(shell)
     }
 }
 
@@ -157,7 +173,7 @@ pub(super) async fn run(
     command.envs(address_variables(cluster, node)).env("QUORATE_DIR", &cluster.node(node).dir);
     command.envs(via.map(|via| ("QUORATE_VIA", cluster.node(via).ip.to_string())));
     command.env("QUORATE_BACKUP", backup_dir(cluster.node(node)));
-    complete(command, name).await
+    complete(command, cluster.node(node), name).await
 }
 
 /// Where the backup of a node is kept. Faults of its disk do not reach it.
@@ -166,12 +182,13 @@ pub fn backup_dir(member: &Member) -> PathBuf {
 }
 
 /// Runs a command that has its own process group, in the network of this thread. An error ends with its last line.
-pub async fn complete(mut command: Command, name: &str) -> Result<(), String> {
+pub async fn complete(mut command: Command, member: &Member, name: &str) -> Result<(), String> {
     let cannot = |error: io::Error| format!("the command `{name}` cannot run: {error}");
     let mut output = tempfile::tempfile().map_err(cannot)?;
     let copy = || output.try_clone().map_err(cannot);
-    command.stdin(Stdio::null()).stdout(copy()?).stderr(copy()?);
-    let mut shell = Shell(command.spawn().map_err(cannot)?);
+    command.stdout(copy()?).stderr(copy()?);
+    let mut shell = Shell::spawn(&mut command, member).map_err(cannot)?;
+    drop(shell.0.stdin.take());
     loop {
         match shell.0.try_wait().map_err(cannot)? {
             None => tokio::time::sleep(POLL).await,
@@ -179,7 +196,7 @@ pub async fn complete(mut command: Command, name: &str) -> Result<(), String> {
             Some(status) => {
                 return Err(format!(
                     "the command `{name}` failed ({status}){}",
-                    last_line(&mut output)
+                    last_line(&mut output, member)
                 ));
             }
         }
@@ -187,9 +204,12 @@ pub async fn complete(mut command: Command, name: &str) -> Result<(), String> {
 }
 
 /// The last line of a command's output outside a stack trace, after a colon; empty if there is none.
-fn last_line(output: &mut File) -> String {
+fn last_line(output: &mut File, member: &Member) -> String {
     let mut bytes = Vec::new();
     let _ = output.rewind().and_then(|()| output.read_to_end(&mut bytes));
+    if let Some(spec) = &member.access.spec {
+        spec.secrets.mask().overwrite(&mut bytes);
+    }
     let text = String::from_utf8_lossy(&bytes);
     let line = text.lines().rfind(|line| !line.trim().is_empty() && !line.starts_with('\t'));
     line.map(|line| format!(": {}", line.chars().take(200).collect::<String>())).unwrap_or_default()

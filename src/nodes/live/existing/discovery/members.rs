@@ -214,8 +214,11 @@ impl Search<'_> {
         let views =
             views.filter_map(|(place, asked)| Some((node_at(place).name, asked.view()?.clone())));
         let nodes: Vec<Node> = tested.iter().map(|place| node_at(*place)).collect();
+        let unlisted = tested.iter().filter(|place| **place >= listed);
+        let unlisted: Vec<String> = unlisted.map(|place| node_at(*place).name).collect();
         let mut discovered = updated!(Discovered {
             left_out,
+            unlisted,
             views: views.collect(),
             merged,
             ..Discovered::default()

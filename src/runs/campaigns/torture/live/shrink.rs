@@ -107,7 +107,7 @@ impl LiveCampaign {
     /// # Errors
     /// As for [`torture`](Self::torture).
     pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
-        self.shrink_watched(store, group, (runs, None), &mut |_| {})
+        self.shrink_watched(store, group, None, (runs, None), &mut |_| {})
     }
 
     /// Like [`Self::shrink`], and calls `watch` with each workload that it is about to try. The last third of the runs, or of the
@@ -117,6 +117,7 @@ impl LiveCampaign {
         &self,
         store: &CampaignStore,
         group: &Group,
+        original: Option<&RunSpec>,
         (runs, deadline): (u64, Option<Instant>),
         watch: &mut dyn FnMut(&RunSpec),
     ) -> Result<()> {
@@ -146,7 +147,14 @@ impl LiveCampaign {
             let (workload, wanted) = search.next();
             let count = wanted.min(self.jobs as u64).min(runs - done);
             (0..count).for_each(|_| watch(workload));
-            search.learn(self.repeat(workload, count, store, group)?);
+            let mut workload = workload.clone();
+            // It was read from the store, which has no secrets.
+            if let Some((real, original)) =
+                workload.target.real_mut().zip(original.and_then(RunSpec::real))
+            {
+                real.spec_mut().secrets = original.spec.secrets.clone();
+            }
+            search.learn(self.repeat(&workload, count, store, group)?);
             (done, took) = (done + count, before.elapsed());
             // If it is stopped before it has learned anything, the next command tries again.
             if search.best != first

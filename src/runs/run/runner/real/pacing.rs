@@ -131,7 +131,7 @@ fn goes_before(runner: &Runner<'_, impl AnyWorld>, due: &FaultKind) -> Option<&'
 /// Whether clients go on after the time limit until each kind of fault has had its turn.
 pub(in crate::run) fn ends_turns(runner: &Runner<'_, impl AnyWorld>) -> bool {
     let is_located = runner.workload.real().is_some_and(|real| real.spec().site.location.is_some());
-    (is_located || runner.workload.max_downtime.is_some())
+    (is_located || runner.workload.max_downtime.is_some() || runner.workload.nemesis.len() > 1)
         && runner.workload.has_one_fault_at_a_time()
 }
 

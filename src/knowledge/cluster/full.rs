@@ -1,0 +1,71 @@
+//! Tells the refusal of a full store from other errors.
+
+use quorate_harness::client::KnownError;
+
+/// Whether an error of a store, or of a user's client program, refuses a write for lack of room.
+pub fn is_lack_of_room(error: &str) -> bool {
+    /// `disk_full` of PostgreSQL; `ER_DISK_FULL` and `ER_RECORD_FILE_FULL` of MySQL; "Insufficient Storage" of HTTP. The
+    /// messages of the first three depend on the language of the server.
+    const CODES: [&str; 4] = ["53100 ", "1021 ", "1114 ", "507 "];
+    const PHRASES: [&str; 21] = [
+        // The C library, which most stores quote.
+        "no space left",
+        "nospace",
+        "enospc",
+        "quota exceeded",
+        // etcd
+        "database space exceeded",
+        // Redis
+        "'maxmemory'",
+        // NATS, for the limits of the server, the account and the stream.
+        "insufficient resources",
+        "insufficient storage",
+        "resource limits exceeded",
+        "maximum bytes exceeded",
+        // The guardrail of Cassandra, and MongoDB Atlas.
+        "disk usage exceeds",
+        "space quota",
+        // "Full" alone may be about a queue of requests.
+        "disk full",
+        "disk is full",
+        "database is full",
+        "store is full",
+        "storage is full",
+        "not enough space",
+        "out of disk",
+        "out of space",
+        "out of memory",
+    ];
+    let lower = error.to_ascii_lowercase();
+    CODES.iter().any(|code| error.starts_with(code))
+        || PHRASES.iter().any(|phrase| lower.contains(phrase))
+}
+
+/// An error with the words of the store if these refuse a write for lack of room, so that the load stops and quotes them.
+pub fn quoting_lack_of_room(error: &'static KnownError, said: &str) -> &'static KnownError {
+    if is_lack_of_room(said) { error.with_text(said) } else { error }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_store_is_told_from_a_busy_one() {
+        for full in [
+            r#"429 {"error":"etcdserver: mvcc: database space exceeded","code":8}"#,
+            "OOM command not allowed when used memory > 'maxmemory'.",
+            "MISCONF Errors writing to the AOF file: No space left on device",
+            "insufficient resources (10023)",
+            "53100 konnte Datei nicht erweitern",
+            "1114 The table 'quorate_registers' is full",
+        ] {
+            assert!(is_lack_of_room(full), "{full}");
+        }
+        for other in
+            ["429 too many requests", "the request queue is full", "no leader in room 507 "]
+        {
+            assert!(!is_lack_of_room(other), "{other}");
+        }
+    }
+}
