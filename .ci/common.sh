@@ -233,7 +233,7 @@ nextest() { "$bin/cargo-nextest" nextest "$1" --config-file .ci/nextest.toml "${
 
 # The options of Cargo for all tests. `--tests` would skip the suites that `cargo test` leaves out.
 # shellcheck disable=SC2034
-all_tests=(--workspace --exclude '*-dff405d' --lib --test '*')
+all_tests=(--workspace --lib --test '*')
 
 ## Python
 

@@ -207,7 +207,7 @@ step_installed() {
 # All files and command lines of earlier releases.
 step_replay() {
     step_installed
-    tests/compat/run "$quorate"
+    tests/stored/run "$quorate"
 }
 
 # One run of a workload with faults. Its system must keep the guarantee, and the run must have tested that.

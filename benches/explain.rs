@@ -5,6 +5,9 @@ use std::process::{Command, Stdio};
 
 use criterion::{Criterion, criterion_group, criterion_main};
 
+// Links the drivers.
+use quorate as _;
+
 const BROKERS: usize = 120;
 const FILES: usize = 10_000;
 const PARTITIONS: usize = 10_000;

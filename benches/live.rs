@@ -10,22 +10,26 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate::client::{Action, Client, Operation, Request, Response};
-use quorate::latency::Latency;
-use quorate::nemesis::FaultAction;
-use quorate::node::wire::{Answer, Hello, Origin, Outgoing, WireRequest};
-use quorate::protocol::{self, NodeId};
-use quorate::record::Recorder;
-use quorate::rng::Seed;
-use quorate::run::{Run, run_in};
-use quorate::store::{RunDir, RunInfo};
-use quorate::time::{MILLISECOND, Nanos, SECOND, show_duration};
-use quorate::workload::{File, Workload};
-use quorate::world::live::{Clients, Cut, Links, Live, LiveNodes, RunPaths};
-use quorate::world::machine::syncs_per_second;
-use quorate::world::sim::NetworkSettings;
-use quorate::world::{Completion, Traffic, World, WorldKind};
+use quorate_harness::client::{Action, Client, Operation, Request, Response};
+use quorate_harness::latency::Latency;
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::protocol::{self, NodeId};
+use quorate_harness::simulator::NetworkSettings;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
+use quorate_harness::world::{Completion, Traffic, World, WorldKind};
+use quorate_knowledge::workloads::{Cut, File, Workload};
+use quorate_nodes::embedded::wire::{Answer, Hello, Origin, Outgoing, WireRequest};
+use quorate_nodes::live::LiveSpec;
+use quorate_nodes::live::{ClientTasks, Links, Live, RunPaths};
+use quorate_nodes::machine::syncs_per_second;
+use quorate_runs::record::Recorder;
+use quorate_runs::run::{Run, run_in};
+use quorate_runs::store::{RunDir, RunInfo};
 use tokio::sync::watch;
+
+// Links the drivers.
+use quorate as _;
 
 /// Runs per measurement, of which the median counts.
 const TRIES: usize = 3;
@@ -98,24 +102,14 @@ fn live(dir: &Path, workload: &Workload) -> Live {
     let place = RunPaths { workload: path, ..RunPaths::new(program, dir.join("nodes")) };
     // Data of the previous run.
     let _ = std::fs::remove_dir_all(&place.dir);
-    let (names, clients) = (&workload.node_names, workload.clients.count);
-    let (sim, live) = (&workload.sim, workload.live);
-    Live::start(
-        &place,
-        LiveNodes::Embedded(WorldKind::Processes),
-        names,
-        clients,
-        sim,
-        live,
-        Seed(1),
-    )
-    .expect("nodes start")
+    Live::launch(&place, LiveSpec::of(workload, WorldKind::Processes), Seed(1))
+        .expect("nodes start")
 }
 
 /// A world whose clients receive immediate responses.
 struct Echo {
     began: Instant,
-    clients: Clients,
+    clients: ClientTasks,
     learned: Receiver<(Nanos, Completion)>,
 }
 
@@ -136,7 +130,7 @@ impl Echo {
         let began = Instant::now();
         let tell = move |at, completion| sender.send((at, completion)).is_ok();
         let clients = (0..count).map(|_| Answered);
-        let clients = Clients::start(clients, None, SECOND, began, tell).expect("a thread");
+        let clients = ClientTasks::start(clients, None, SECOND, began, tell).expect("a thread");
         Self { began, clients, learned }
     }
 }

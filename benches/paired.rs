@@ -8,13 +8,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-use quorate::campaign::torture::{Search, trial};
-use quorate::judge::summarize;
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::{File, Workload};
 use quorate_checker::Budget;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::campaigns::torture::{Search, trial};
+use quorate_runs::judge::summarize_with_grounds;
+use quorate_runs::run::simulate;
 use rustix::time::{ClockId, clock_gettime};
+
+// Links the drivers.
+use quorate as _;
 
 const OPS: u64 = 1000;
 const TURNS: u64 = 21;
@@ -35,7 +38,7 @@ fn check(workload: &Workload, kind: &str, seed: Seed, results: &mut impl Hasher)
     if kind == "without faults" {
         let run = simulate(workload, seed, None, &mut |_| true).expect("nothing is written");
         (run.op_count(), run.duration, run.traffic.messages).hash(results);
-        let summary = summarize(workload, run, Budget::GENEROUS);
+        let summary = summarize_with_grounds(workload, run, Budget::GENEROUS).0;
         (summary.judgement.name(), summary.anomalies.len()).hash(results);
     } else {
         let search = if kind == "torture" { Search::Guided } else { Search::Random };

@@ -3,7 +3,7 @@
 use std::hint::black_box;
 
 use criterion::{Criterion, criterion_group, criterion_main};
-use quorate::quorum::{
+use quorate_harness::quorum::{
     Explanation, Goal, Limits, NodeProperties, NodeSet, ReadFraction, ReadWriteSystem, Rule,
     Search, StrategyRequirements, Subject, Weaknesses, search,
 };

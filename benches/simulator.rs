@@ -8,12 +8,15 @@ use std::collections::BinaryHeap;
 use std::path::Path;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use quorate::judge::summarize;
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::{File, Workload};
 use quorate_checker::Budget;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::judge::summarize_with_grounds;
+use quorate_runs::run::simulate;
 use rand::RngExt;
+
+// Links the drivers.
+use quorate as _;
 
 const OPS: u64 = 100_000;
 
@@ -51,7 +54,12 @@ fn checked_runs(c: &mut Criterion) {
             b.iter(|| {
                 seed += 1;
                 let run = simulate(&workload, Seed(seed), None, &mut |_| true);
-                summarize(&workload, run.expect("nothing is written"), Budget::GENEROUS)
+                summarize_with_grounds(
+                    &workload,
+                    run.expect("nothing is written"),
+                    Budget::GENEROUS,
+                )
+                .0
             });
         });
     }

@@ -5,13 +5,16 @@
 
 use std::path::Path;
 
-use quorate::campaign::calibrate::mutated;
-use quorate::campaign::torture::{Search, trial};
-use quorate::judge::Judgement;
-use quorate::protocol::Mutant;
-use quorate::rng::Seed;
-use quorate::workload::{File, Workload};
+use quorate_harness::protocol::Mutant;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::campaigns::calibrate::mutated;
+use quorate_runs::campaigns::torture::{Search, trial};
+use quorate_runs::judge::Judgement;
 use rustix::time::{ClockId, clock_gettime};
+
+// Links the drivers.
+use quorate as _;
 
 /// Workloads that together have every mutant.
 const WORKLOADS: &[&str] = &[

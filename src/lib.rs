@@ -28,16 +28,92 @@
 //! | ask what a protocol guarantees | [`protocol::Configuration`], [`promise::promise`], [`promise::Condition`], [`promise::Hazards`] |
 //! | analyse a quorum system | [`quorum::ReadWriteSystem`], [`quorum::Formula`] |
 //!
-//! Histories, the checker and certificates are in the crate `quorate-checker`, which does not depend on this one. The
-//! other items below are what the command line is made of. They stay available, but few programs need them.
+//! Histories, the checker and certificates are in the crate `quorate-checker`, which does not depend on this one.
 
-// `ARCHITECTURE.md` describes the internal crates. The public modules are views of them.
+// The modules below are the whole public interface. `ARCHITECTURE.md` describes the internal crates behind them.
 
+#[doc(hidden)]
 pub mod cli;
-#[doc(hidden)]
-pub mod compat;
 
-#[doc(inline)]
-pub use compat::paths::*;
-#[doc(hidden)]
-pub use quorate_platform::memory::limit_arenas;
+// Only a crate that is named gets linked, and with it the table of drivers.
+use quorate_drivers as _;
+
+/// The operations of clients, and their responses.
+pub mod client {
+    pub use quorate_harness::client::{
+        Action, Client, KnownError, LockAction, Operation, Procedure, Request, Response,
+        Transaction, Version,
+    };
+}
+
+/// A user's cluster: what holds, and what stops it.
+pub mod deployment {
+    pub use quorate_knowledge::cluster::{Dataset, Deployment};
+    pub use quorate_knowledge::explain::{Answer, Options, Question, Requirements, Review};
+}
+
+/// The headline of a run, and its evidence.
+pub mod judge {
+    pub use quorate_runs::judge::{Evidence, Headline, Judged, Judgement, Mark, Violation, judge};
+}
+
+/// Faults as data.
+pub mod nemesis {
+    pub use quorate_harness::nemesis::{FaultAction, FaultKind, Link};
+}
+
+/// What a configuration guarantees.
+pub mod promise {
+    pub use quorate_harness::promise::{Condition, Hazards, Promise, promise};
+}
+
+/// Clusters, and what they store.
+pub mod protocol {
+    pub use quorate_harness::protocol::{Configuration, Key, NodeId, Protocol, Value};
+}
+
+/// Quorum systems and their properties.
+pub mod quorum {
+    pub use quorate_harness::quorum::{Formula, Names, ReadWriteSystem, parse};
+}
+
+/// Records the events of a run.
+pub mod record {
+    pub use quorate_runs::record::{RecordError, Recorder};
+}
+
+/// The result of a stored run.
+pub mod report {
+    pub use quorate_runs::verdict::VerdictFile;
+}
+
+/// The seed of a run.
+pub mod rng {
+    pub use quorate_harness::support::rng::Seed;
+}
+
+/// Executes one run: generates operations, passes them to a world, and records them.
+pub mod run {
+    pub use quorate_runs::run::{Progress, Run, RunError, run_in, simulate};
+}
+
+/// Run directories.
+pub mod store {
+    pub use quorate_runs::store::RunDir;
+}
+
+/// Workloads: which cluster runs, what clients do, which faults are injected, and the expected outcome.
+pub mod workload {
+    pub use quorate_knowledge::workloads::{Expectation, File, Overrides, Workload, WorkloadError};
+}
+
+/// Where a cluster runs.
+pub mod world {
+    pub use quorate_harness::support::time::Nanos;
+    pub use quorate_harness::world::{Completion, Traffic, World, WorldError};
+
+    /// Clusters in real time.
+    pub mod live {
+        pub use quorate_nodes::live::ExternalStore;
+    }
+}

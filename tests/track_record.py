@@ -210,7 +210,7 @@ def measure(quorate: str, version: str, tries: range, time_limit: str, folder: P
     fixed = [bug for bug in BUGS if bug.fixed == version]
     if present:
         campaigns = [
-            torture([*command, "--seed-from", str(1 + SEED_STEP * n)], folder / f"{version}-{n + 1}", present, True)
+            torture([*command, "--seed", str(1 + SEED_STEP * n)], folder / f"{version}-{n + 1}", present, True)
             for n in tries
         ]
         for bug in present:

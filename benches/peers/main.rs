@@ -36,10 +36,10 @@ use std::time::Instant;
 
 use large::Large;
 use peak_alloc::PeakAlloc;
-use quorate::time::{Nanos, show_duration};
 use quorate_checker::{
     Budget, Builder, Event, EventKind, History, RegisterOptions, Verdict, check, write_jsonl,
 };
+use quorate_harness::support::time::{Nanos, show_duration};
 
 #[global_allocator]
 static MEMORY: PeakAlloc = PeakAlloc;

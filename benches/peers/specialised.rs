@@ -127,7 +127,7 @@ fn row(dir: &Path, name: &str, histories: &[Vec<Event>], condition: &str, peer: 
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
         command.arg("check").args(&files).args(model);
         if condition != "linearizable" {
-            command.args(["--condition", condition]);
+            command.args(["--consistency", condition]);
         }
         command
     });

@@ -41,8 +41,8 @@ def campaign(mutant: mutants.Mutant, options: argparse.Namespace) -> tuple[str, 
     (directory / "raft.toml").write_text(workload)
     # The same command continues a campaign, so each call adds one run.
     for runs in range(1, options.runs + 1):
-        command = [options.quorate.resolve(), "torture", "raft.toml", "--runs", str(runs), "--run-time", "20s"]
-        command += ["--seed-from", str(options.seed_from), "--shrink-runs", "0", "--quiet"]
+        command = [options.quorate.resolve(), "torture", "raft.toml", "--runs", str(runs), "--duration", "20s"]
+        command += ["--seed", str(options.seed_from), "--shrink-runs", "0", "--quiet"]
         called = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
         if called.returncode not in (0, 1, 2):
             sys.exit(f"{mutant.name}: {called.stderr}")
@@ -61,7 +61,7 @@ def main() -> None:
     parser.add_argument("--store", type=Path, default=Path("target/raft-mutants"), help="a call continues it")
     parser.add_argument("--workload", type=Path, default=mutants.WORKLOADS / "raft.toml")
     parser.add_argument("--runs", type=int, default=14)
-    parser.add_argument("--seed-from", type=int, default=1)
+    parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--jobs", type=int, default=4, help="campaigns at a time")
     options = parser.parse_args()
     every = mutants.fixed()

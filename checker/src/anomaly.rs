@@ -171,7 +171,7 @@ impl Anomaly {
 
     /// Looks up an anomaly by its [`name`](Self::name).
     pub fn from_name(name: &str) -> Option<Self> {
-        let name = crate::compat::names::current(name);
+        let name = crate::renamed::current(name);
         let cycles = CycleKind::ALL
             .into_iter()
             .flat_map(|kind| Scope::ALL.map(|scope| Self::Cycle(kind, scope)));

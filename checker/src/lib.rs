@@ -46,8 +46,6 @@ mod call;
 mod caveat;
 mod certificate;
 mod clusters;
-#[doc(hidden)]
-pub mod compat;
 mod datum;
 mod effort;
 mod error;
@@ -66,6 +64,7 @@ mod pair;
 mod plain;
 mod read;
 mod recorded;
+mod renamed;
 mod search;
 mod shape;
 mod staleness;
@@ -89,7 +88,6 @@ pub use caveat::Caveat;
 pub use certificate::{
     Certificate, CertifiedReading, CitedCall, KeyCertificate, KeyProof, UnreadableCertificate,
 };
-pub use compat::api::root::*;
 pub use datum::{Datum, Float};
 pub use error::ReadError;
 pub use event::{Event, EventKind, NO_TIME, Name, PROCESS_MAX, Process};

@@ -24,7 +24,7 @@ macro_rules! named {
             /// Looks up a variant by its [`name`](Self::name).
             pub fn from_name(name: &str) -> Option<Self> {
                 let find = |name| Self::ALL.into_iter().find(|variant| variant.name() == name);
-                find(name).or_else(|| find($crate::compat::names::current(name)))
+                find(name).or_else(|| find($crate::renamed::current(name)))
             }
         }
 

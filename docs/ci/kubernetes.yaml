@@ -72,7 +72,7 @@ spec:
                   if [ -n "$COMPARE" ]; then
                     run=(compare $COMPARE) merge=(--html "$night/comparison.html")
                   else
-                    run=(torture $TORTURE --seed-from "0x${JOB_UID: -12}" --archive "$DATA/archive" --known "$KNOWN")
+                    run=(torture $TORTURE --seed "0x${JOB_UID: -12}" --archive "$DATA/archive" --known "$KNOWN")
                     merge=(--archive "$DATA/archive" --known "$KNOWN" --max-size "$MAX_SIZE" --fail-if-worse)
                   fi
 

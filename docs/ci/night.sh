@@ -57,7 +57,7 @@ shard() {
     # Ubuntu's sudo only keeps the variables that are named.
     [ "${NIGHT_SUDO-}" != true ] || as_root=(sudo --preserve-env="$(compgen -e | paste -sd , -)" env "PATH=$PATH")
     "${as_root[@]}" quorate torture "${workloads[@]}" "${words[@]}" "${arguments[@]}" \
-        --shard "$1/$2" --seed-from "$(< "$kit/seed")" --store "$dir/part-$1" --archive "$kit/archive" || status=$?
+        --shard "$1/$2" --seed "$(< "$kit/seed")" --store "$dir/part-$1" --archive "$kit/archive" || status=$?
     [ "${NIGHT_SUDO-}" != true ] || sudo chown --recursive "$(id -u):$(id -g)" "$dir"
     # Findings (1) and inconclusive runs (2) are for the merge to judge.
     [ "$status" -le 2 ] || exit "$status"

@@ -24,7 +24,7 @@ case ${1-} in
     --as-shard)
         # Findings (1) and inconclusive runs (2) are for the merge to judge.
         quorate torture "${@:2}" "${common[@]}" --time-limit "$TIME_LIMIT" --jobs "$SLURM_CPUS_PER_TASK" \
-            --shard "$SLURM_ARRAY_TASK_ID/$SHARDS" --seed-from "$SEED" --store "$NIGHT/part-$SLURM_ARRAY_TASK_ID" \
+            --shard "$SLURM_ARRAY_TASK_ID/$SHARDS" --seed "$SEED" --store "$NIGHT/part-$SLURM_ARRAY_TASK_ID" \
             || { status=$? && [ "$status" -le 2 ] || exit "$status"; }
         ;;
     --as-merge)

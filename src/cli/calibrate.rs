@@ -7,7 +7,7 @@ use clap::Args;
 use quorate_harness::protocol::Mutant;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, SECOND, parse_duration};
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 use quorate_output::report::{calibrated, calibrated_json};
 use quorate_runs::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
 use quorate_runs::campaigns::torture::live::Choices;
@@ -65,13 +65,13 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX))]
     runs: Option<u64>,
     /// Maximum number of simulated runs for a bug that is not caught (default: 1000).
-    #[arg(long, alias = quorate_harness::compat::names::MAX_RUNS, value_name = "COUNT", value_parser = number::<u64>)]
+    #[arg(long, value_name = "COUNT", value_parser = number::<u64>)]
     max_runs: Option<u64>,
     /// Number of operations per simulated run (default: 1000).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]
     ops: Option<u64>,
     /// Seed of the first run; later runs count up from it.
-    #[arg(long = "seed", alias = "seed-from", value_name = "SEED", default_value = "1")]
+    #[arg(long = "seed", value_name = "SEED", default_value = "1")]
     seed_from: Seed,
     /// Save the result for `quorate torture --calibration`.
     #[arg(long, value_name = "FILE", value_parser = Kind::Calibration.option())]
@@ -82,7 +82,7 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = bug)]
     bugs: Vec<String>,
     /// Duration of each run (default: 1m).
-    #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long = "duration", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
     /// Number of parallel runs of real nodes (default: 1).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
@@ -105,7 +105,7 @@ fn bug(name: &str) -> Result<String, String> {
 }
 
 impl CalibrateArgs {
-    fn are_real(&self, workloads: &[RunSpec]) -> Result<bool> {
+    fn are_real(&self, workloads: &[Workload]) -> Result<bool> {
         let simulated = [
             ("--mutants", !self.mutants.is_empty()),
             ("--max-runs", self.max_runs.is_some()),
@@ -122,14 +122,14 @@ impl CalibrateArgs {
     }
 
     /// Measures real nodes, as a campaign with a workload for each bug.
-    fn measure_real(&self, workloads: &[RunSpec]) -> Result<Vec<DetectionRate>> {
-        if let Some(RunSpec { name, .. }) = workloads.iter().find(|one| one.target.is_existing()) {
+    fn measure_real(&self, workloads: &[Workload]) -> Result<Vec<DetectionRate>> {
+        if let Some(Workload { name, .. }) = workloads.iter().find(|one| one.target.is_existing()) {
             bail!(
                 "{name} uses a cluster that already runs, but a calibration starts its own; expected `quorate torture`"
             );
         }
         let subjects = calibrate::live::subjects(workloads, &self.bugs)?;
-        let mut workloads: Vec<RunSpec> = subjects.iter().map(|it| it.workload.clone()).collect();
+        let mut workloads: Vec<Workload> = subjects.iter().map(|it| it.workload.clone()).collect();
         let campaign =
             live::prepare(&mut workloads, self.run_time.or(Some(60 * SECOND)), self.jobs)?;
         let campaign =
@@ -147,13 +147,13 @@ impl CalibrateArgs {
     }
 
     fn plan(&self) -> Result<CalibrationPlan> {
-        let mut workloads: Vec<RunSpec> = Vec::new();
+        let mut workloads: Vec<Workload> = Vec::new();
         for path in &self.workloads {
-            workloads.push(load(path)?.to_spec()?);
+            workloads.push(load(path)?.resolve_to_run()?);
         }
         if workloads.is_empty() {
             for (path, text) in STANDARD {
-                workloads.push(File::parse(Path::new(path), text)?.to_simulated_spec()?);
+                workloads.push(File::parse(Path::new(path), text)?.resolve()?);
             }
         }
         let all = Mutant::all();

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use quorate_harness::support::text::NOTICE;
-use quorate_runs::campaigns::earlier::keep_variants;
 use quorate_runs::campaigns::nightly::{About, Night};
 use quorate_runs::campaigns::torture::{CampaignManifest, CampaignStore, Plan};
 
@@ -26,13 +25,11 @@ pub(super) fn usual_store(plan: &Plan, label: Option<&str>) -> Result<PathBuf> {
 }
 
 fn has_another(dir: &Path, plan: &Plan, label: Option<&str>) -> bool {
-    let mut own = plan.clone();
-    keep_variants(dir, &mut own.workloads);
     let has_other_label = About::of(dir).is_ok_and(|about| {
         label.is_some_and(|label| !about.label.is_empty() && label != about.label)
     });
     has_other_label
-        || CampaignStore::has_another(dir, &CampaignManifest::of_plan(&own), &own.workloads)
+        || CampaignStore::has_another(dir, &CampaignManifest::of_plan(plan), &plan.workloads)
 }
 
 /// Its findings may be the only ones of their kind, so a finished campaign is moved and not deleted.

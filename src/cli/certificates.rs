@@ -25,7 +25,7 @@ pub(super) struct CertificatesArgs {
 
 /// Creates certificates for the nodes of a cluster, and for its clients.
 pub(super) fn certificates(args: &CertificatesArgs) -> Result<Exit> {
-    let workload = super::workloads::load(&args.workload)?.with_tls().to_simulated_spec()?;
+    let workload = super::workloads::load(&args.workload)?.with_tls().resolve()?;
     let names = &workload.node_names;
     issue(&args.dir, names)?;
     print(&format!("{}: for {}, and clients\n", args.dir.display(), names.join(", ")))?;

@@ -73,13 +73,7 @@ pub(super) struct CheckArgs {
     #[command(flatten)]
     pub(super) reading: ReadingArgs,
     /// Consistency model or isolation level to check.
-    #[arg(
-        long = "consistency",
-        alias = "condition",
-        value_name = "MODEL",
-        value_enum,
-        default_value_t
-    )]
+    #[arg(long = "consistency", value_name = "MODEL", value_enum, default_value_t)]
     condition: ConditionArg,
     #[command(flatten)]
     budget: BudgetArgs,

@@ -178,10 +178,12 @@ impl DatabaseArgs {
                 .and_then(|it| it.deployment.clone())
                 .map_err(Error::msg)
         };
-        let mut options = Options::default();
-        options.discovered = is_chosen.then(chosen).transpose()?;
-        options.system = system.map(str::to_owned);
-        options.files = if is_chosen { Vec::new() } else { self.files()? };
+        let mut options = Options {
+            discovered: is_chosen.then(chosen).transpose()?,
+            system: system.map(str::to_owned),
+            files: if is_chosen { Vec::new() } else { self.files()? },
+            ..Options::default()
+        };
         options.only.clone_from(&self.only);
         options.replicas.clone_from(&self.rf);
         options.settings = self.of("").settings;
@@ -377,7 +379,7 @@ impl DatabaseArgs {
     /// Gives the installed system of a workload the replicas and settings of the cluster that these options describe, and
     /// warns of what that leaves out.
     pub(super) fn start(&self, counts: Vec<String>, file: &mut File) -> Result<Options> {
-        let workload = file.to_spec()?;
+        let workload = file.resolve_to_run()?;
         let Target::Installed(RealCluster { system, .. }) = &workload.target else {
             bail!(
                 "--from conflicts with a cluster that already runs, which describes itself; expected --system"

@@ -10,7 +10,7 @@ use quorate_knowledge::databases::settings::{DatabaseConfig, STYLE, Style};
 use quorate_knowledge::explain::{
     Asked, Conclusion, Lint, Options, Question, Review, Search, Unmet,
 };
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::{
     Drawn, Explained, OtherStyle, Required, guarantee_json, guarantee_text, measured_requirements,
     steps_facts, unmet_in_simulation,
@@ -130,7 +130,7 @@ impl QuestionArgs {
     /// Prints whether the runbook of a server with unknown quorums is safe.
     pub(super) fn answer_without_rule(
         &self,
-        workload: &RunSpec,
+        workload: &Workload,
         output: OutputArgs,
     ) -> Result<Exit> {
         if self.needs_rule() || self.markdown.is_some() {
@@ -242,8 +242,8 @@ impl QuestionArgs {
         let contest = Contest { candidates: &candidates, plan, requirements, zone };
         let simulation =
             Simulation { interrupt: Interrupt::listen()?, output: circumstances.output };
-        let comparison = simulation
-            .run(&plan.into(), "simulating", &|results| contest.with_unknowns(results))?;
+        let comparison =
+            simulation.run(plan, "simulating", &|results| contest.with_unknowns(results))?;
         let mut unknowns = Vec::new();
         for ((standing, candidate), place) in
             contest.standings(&comparison).iter().zip(&candidates).zip(places)

@@ -34,7 +34,8 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
     }
     let stored = VerdictFile::read(&dir.join("verdict.json")).ok();
     let file = dir.join("workload.toml");
-    let (workload, failure) = (load(&file)?.to_spec()?, fs::read_to_string(dir.join(FAILURE))?);
+    let (workload, failure) =
+        (load(&file)?.resolve_to_run()?, fs::read_to_string(dir.join(FAILURE))?);
     let object = workload.clients.registers.object;
     let reading = if object.has_invariant() { read_as(object) } else { HistoryOptions::default() };
     let mut subject = of_history(
@@ -51,7 +52,7 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
     let is_shown =
         workload.promise().condition == Condition::Linearizable && !result.violations.is_empty();
     let has_node_failed = stored.as_ref().map_or_else(
-        || quorate_knowledge::compat::run::is_node_failure(&failure),
+        || quorate_stored::run::is_node_failure(&failure),
         |stored| stored.verdict.is_none(),
     );
     if !is_shown || has_node_failed {

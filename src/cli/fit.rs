@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 use quorate_checker::Cancel;
 use quorate_knowledge::databases::live::{Existing, Volume};
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 use quorate_nodes::live::{Fit, Testbed};
 use quorate_output::report::entry;
 
@@ -36,7 +36,7 @@ impl AllowFullArgs {
 }
 
 /// Fails unless the cluster has room for so many runs, if it already runs. Some stores keep what a run has removed.
-pub(super) fn require_room(workload: &RunSpec, runs: u64) -> Result<()> {
+pub(super) fn require_room(workload: &Workload, runs: u64) -> Result<()> {
     let Some(existing) = workload.existing() else { return Ok(()) };
     Ok(Fit::require(existing, &workload.volume().repeated(runs))?)
 }

@@ -9,7 +9,7 @@ use quorate_harness::quorum::{NodeSet, Zone};
 use quorate_harness::support::text::{self, warn_once};
 use quorate_harness::support::time::{MILLISECOND, parse_duration};
 use quorate_knowledge::topology::some_of;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 /// Reads a file of round-trip times. In place of a file, a time such as `40ms` stands for all links.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {
@@ -24,7 +24,7 @@ pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {
 
 /// Applies measured latencies to the links. Returns the zones of the nodes, if there are several.
 pub(super) fn apply(
-    workload: &mut RunSpec,
+    workload: &mut Workload,
     path: &Path,
     measured: &LatencyMatrix,
 ) -> Result<Vec<Zone>> {

@@ -7,7 +7,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 use quorate_checker::Cancel;
 use quorate_harness::support::time::{Nanos, show_duration};
-use quorate_knowledge::workloads::{Aspect, RunSpec, Target};
+use quorate_knowledge::workloads::{Aspect, Target, Workload};
 use quorate_nodes::live::{enter_own_mounts, missing_for_own_disks};
 use quorate_output::report::counted;
 use quorate_runs::campaigns::torture::live::{
@@ -26,7 +26,7 @@ const JOBS_MAX: usize = 8;
 type Given<'a> = &'a [(&'a str, bool)];
 
 /// Whether the workloads have real nodes. Fails if only some do, or if an option of the other kind was given.
-pub(super) fn are_real(workloads: &[RunSpec], simulated: Given, real: Given) -> Result<bool> {
+pub(super) fn are_real(workloads: &[Workload], simulated: Given, real: Given) -> Result<bool> {
     let first = |is_real| workloads.iter().find(|workload| workload.is_real() == is_real);
     let (foreign, expected) = match (first(true), first(false)) {
         (Some(real), Some(simulated)) => bail!(
@@ -45,7 +45,7 @@ pub(super) fn are_real(workloads: &[RunSpec], simulated: Given, real: Given) -> 
 
 /// Checks that the workloads can run on this machine, and sets the duration of their runs.
 pub(super) fn prepare(
-    workloads: &mut [RunSpec],
+    workloads: &mut [Workload],
     run_time: Option<Nanos>,
     jobs: Option<u16>,
 ) -> Result<LiveCampaign> {
@@ -93,9 +93,9 @@ pub(super) fn prepare(
 
 /// As many clusters as the cores allow, if all workloads are varied. The times of others were chosen for a cluster that
 /// has the machine to itself.
-fn usual_jobs(workloads: &[RunSpec]) -> usize {
+fn usual_jobs(workloads: &[Workload]) -> usize {
     let cores = available_parallelism().map_or(1, usize::from);
-    let jobs = |workload: &RunSpec| {
+    let jobs = |workload: &Workload| {
         cores_per_cluster(workload)
             .filter(|_| !workload.varied.is_empty())
             .map_or(1, |needed| cores / needed)

@@ -56,7 +56,7 @@ pub(super) struct MeasureArgs {
     #[arg(long, value_name = "NAME=NODES")]
     zone: Vec<String>,
     /// The zone of this machine (default: the first).
-    #[arg(long = "clients-in", alias = "from", value_name = "NAME")]
+    #[arg(long = "clients-in", value_name = "NAME")]
     from: Option<String>,
     /// Number of reads and of writes through each node.
     #[arg(long, value_name = "COUNT", default_value_t = 100, value_parser = number_in(1_u32..=100_000))]

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_platform::leftovers::TempDir;
 use quorate_runs::campaigns::compare::shards::StoredShard;
 use quorate_runs::campaigns::nightly::{
@@ -146,7 +145,7 @@ fn by_campaign(stores: Vec<PathBuf>) -> Result<Vec<Vec<PathBuf>>> {
             None => campaigns.push((About::of(&store)?.started, manifest, vec![store])),
         }
     }
-    campaigns.stable_sort_by(|one, other| one.0.cmp(&other.0));
+    campaigns.sort_by(|one, other| one.0.cmp(&other.0));
     Ok(campaigns.into_iter().map(|(.., stores)| stores).collect())
 }
 

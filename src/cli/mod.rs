@@ -5,7 +5,7 @@
 
 mod accept;
 mod budget;
-pub(crate) mod builtin;
+pub mod builtin;
 mod calibrate;
 mod campaign_store;
 mod certificates;
@@ -79,12 +79,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
-use quorate_harness::compat::release::Release;
 use quorate_harness::support::escape;
 use quorate_output::report::set_columns;
 use quorate_runs::answer::Answer;
-use quorate_runs::compat;
 use quorate_runs::judge::Headline;
+use quorate_runs::support::json::to_json;
 use quorate_runs::support::version;
 use serde::Serialize;
 use tracing_subscriber::prelude::*;
@@ -273,7 +272,6 @@ pub fn main() -> ExitCode {
 }
 
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
-    Release::check_asked().map_err(anyhow::Error::msg)?;
     files::check_outputs(matches)?;
     locate::limit_start(matches);
     match command {
@@ -331,7 +329,7 @@ fn print(text: &str) -> io::Result<()> {
 }
 
 fn print_json(value: &impl Serialize) -> io::Result<()> {
-    print(&escape::json(&compat::json::to_json(value)?))
+    print(&escape::json(&to_json(value)?))
 }
 
 /// Prints a line on standard error, with hidden characters spelled out.

@@ -10,7 +10,7 @@ use clap::Args;
 use quorate_harness::latency::Latency;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::embedded::{self, DiskSettings, NodeSettings};
 use quorate_platform::process::die_with;
 
@@ -74,7 +74,7 @@ fn named_address(text: &str) -> Result<(String, SocketAddr), String> {
 }
 
 impl NodeArgs {
-    fn settings(&self, workload: &RunSpec) -> Result<NodeSettings> {
+    fn settings(&self, workload: &Workload) -> Result<NodeSettings> {
         let names = &workload.node_names;
         let number = |option: &str, name: &str| match names.iter().position(|n| n == name) {
             Some(place) => Ok(place as NodeId),
@@ -111,7 +111,7 @@ pub(super) fn node(args: &NodeArgs) -> Result<Exit> {
     if let Some(parent) = args.parent {
         die_with(parent)?;
     }
-    let workload = super::workloads::load(&args.workload)?.to_simulated_spec()?;
+    let workload = super::workloads::load(&args.workload)?.resolve()?;
     let settings = args.settings(&workload)?;
     let done = match &args.certificates {
         Some(dir) => embedded::run_with_tls(&settings, dir, &workload.node_names),

@@ -1,5 +1,6 @@
 //! Stores and prints the result of a campaign, for `torture` and `merge`.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -7,9 +8,8 @@ use anyhow::{Context as _, Error, Result};
 use clap::Args;
 use quorate_checker::Cancel;
 use quorate_harness::support::escape::{shell_path, shell_word};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::{
     NightReport, Required, campaign_facts, campaign_json, episodes_facts, groups_facts,
     near_misses_facts, scope_facts,
@@ -20,8 +20,8 @@ use quorate_runs::campaigns::nightly::{
     Campaign, Change, Concluded, FINDINGS, Night, OfWorkload, Saved, no_time,
 };
 use quorate_runs::campaigns::torture::{self, CampaignStore, FLOOD, Group, StoredRows, live};
-use quorate_runs::compat::json::to_json;
 use quorate_runs::judge::Mark;
+use quorate_runs::support::json::to_json;
 use serde_json::{Value as Json, json};
 
 use super::accept::{KNOWN, UNEXPLAINED};
@@ -218,7 +218,7 @@ impl Outcome {
         concluded.runs().for_each(|(id, run)| failure_page::write(run, &id));
         let (mut misses, mut of_real_runs) = (live::NearMisses::default(), Facts::default());
         let mut episodes = Vec::new();
-        if self.campaign.workloads.iter().any(RunSpec::is_real) {
+        if self.campaign.workloads.iter().any(Workload::is_real) {
             let rows = StoredRows::read(&dir)?.rows;
             episodes = live::EpisodeCoverage::of(&dir, &self.campaign.workloads, &rows)?;
             let rows = torture::plain(rows);
@@ -288,7 +288,7 @@ fn result_json(Campaign { manifest, tally, .. }: &Campaign, night: &Night) -> Js
     json
 }
 
-fn saved(concluded: &Concluded) -> SortedMap<String, Saved> {
+fn saved(concluded: &Concluded) -> BTreeMap<String, Saved> {
     concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect()
 }
 
@@ -324,7 +324,7 @@ impl Reported {
     fn json(&self) -> Json {
         let campaign = &self.outcome.campaign;
         let mut json = result_json(campaign, &self.concluded.night);
-        if campaign.workloads.iter().any(RunSpec::is_real) {
+        if campaign.workloads.iter().any(Workload::is_real) {
             json["near_misses"] = json!(self.misses);
             json["episodes"] = json!(self.episodes);
         }

@@ -11,7 +11,7 @@ use quorate_harness::support::wording::plural;
 use quorate_harness::uses::Method;
 use quorate_knowledge::explain::Options;
 use quorate_knowledge::guarantee::RequiredModel;
-use quorate_knowledge::workloads::{Expectation, File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{Expectation, File, Overrides, Workload};
 use quorate_output::report::cluster;
 use quorate_output::report::counted;
 use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
@@ -124,7 +124,7 @@ pub(super) struct ProveArgs {
 
 impl ProveArgs {
     /// The workload, and its whole cluster if that is a database.
-    fn resolve(&self, has_requirements: bool) -> Result<(RunSpec, Option<Options>)> {
+    fn resolve(&self, has_requirements: bool) -> Result<(Workload, Option<Options>)> {
         let mut file = self.workload.as_deref().map_or_else(|| Ok(File::standard()), load)?;
         let cluster =
             self.database.simulate(self.like.as_deref(), &self.cluster.sizes(), &mut file)?;
@@ -133,10 +133,10 @@ impl ProveArgs {
             nemesis: self.nemesis.as_deref().map(faults).transpose()?.flatten(),
             ..Overrides::default()
         });
-        Ok((file.to_simulated_spec()?, cluster))
+        Ok((file.resolve()?, cluster))
     }
 
-    fn question(&self, asked: &RunSpec) -> Result<ExplorationPlan> {
+    fn question(&self, asked: &Workload) -> Result<ExplorationPlan> {
         let ops = u64::from(self.writers) + u64::from(self.readers);
         let ops = ops.saturating_mul(self.ops_per_client.into());
         if !(1..=ExplorationPlan::OPS_MAX as u64).contains(&ops) {
@@ -155,7 +155,7 @@ impl ProveArgs {
             states: self.states,
             memory: self.memory.saturating_mul(1 << 20).min(room),
         };
-        let workload = RunSpec { script: None, ..asked.clone() };
+        let workload = Workload { script: None, ..asked.clone() };
         workload.need_registers("quorate prove")?;
         if workload.expect == Expectation::DURABLE {
             bail!(
@@ -230,7 +230,7 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
 /// The next command after an exploration without a counterexample.
 fn next(
     args: &ProveArgs,
-    asked: &RunSpec,
+    asked: &Workload,
     question: &ExplorationPlan,
     proof: &ExplorationResult,
     line: &Retyped,
@@ -271,7 +271,7 @@ fn violation(end: &End) -> Option<&Counterexample> {
 
 fn facts(
     args: &ProveArgs,
-    asked: &RunSpec,
+    asked: &Workload,
     question: &ExplorationPlan,
     proof: &ExplorationResult,
     saved: Option<&Saved>,

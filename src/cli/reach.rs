@@ -2,7 +2,7 @@
 
 use quorate_harness::support::text::notify_once;
 use quorate_knowledge::databases::live::{Address, Existing};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::counted;
 
 /// Names the nodes of a cluster that already runs on standard error, before the first fault.
@@ -33,7 +33,7 @@ pub(super) fn members(discovered: &Existing) -> String {
 }
 
 /// Names the nodes that Quorate starts. Only those on other hosts need a warning, since their faults change the firewall.
-pub(super) fn announce_own(workload: &RunSpec, hosts: &[String]) {
+pub(super) fn announce_own(workload: &Workload, hosts: &[String]) {
     if workload.nemesis.is_empty() || workload.target.is_existing() {
         return;
     }

@@ -108,7 +108,6 @@ enum FileFormat {
     /// Jepsen's EDN.
     Edn,
     /// Jepsen's history.txt, or a log with such lines.
-    #[value(alias = "etcd-log")]
     JepsenLog,
     /// The text format of Plume, PolySI and AWDIT.
     Plume,
@@ -146,7 +145,7 @@ impl ReadingArgs {
     pub(super) fn for_history(&self, path: &Path) -> HistoryOptions {
         // The functions do not tell a lease from a mutex, or the total of a bank.
         let of_workload = run_of(path).filter(|_| !self.is_any()).and_then(|run| {
-            let workload = load(&run.file("workload.toml")).ok()?.to_spec().ok()?;
+            let workload = load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
             Some(workload.clients.registers.object).filter(|object| object.has_invariant())
         });
         of_workload.map_or_else(|| self.to_reading(), read_as)

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use anyhow::{Error, Result, bail};
 use clap::Args;
-use quorate_harness::compat::release::Release;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_knowledge::cluster::{Dataset, Deployment};
@@ -12,11 +11,9 @@ use quorate_knowledge::guarantee::{Question, RequiredModel};
 use quorate_knowledge::topology::Domain;
 use quorate_output::report::{Background, ComparisonReport, PageHead, RecommendationReport};
 use quorate_runs::campaigns::compare::verdict::Compared;
-use quorate_runs::campaigns::compare::{
-    Benchmark, Comparison, ComparisonPlan, FaultScenario, Length, Rates,
-};
+use quorate_runs::campaigns::compare::{Benchmark, Length, Rates, Results, Scenario};
 use quorate_runs::campaigns::recommend::{
-    Candidate, Contest, Ranked, Recommendation, Requirements, Standing, candidates_of, rank,
+    Candidate, Contest, Ranked, Recommendation, Requirements, Standing, candidates_of,
 };
 
 use super::Exit;
@@ -95,8 +92,8 @@ pub(super) struct RecommendArgs {
 /// Candidates that were simulated in full.
 struct Finalists {
     candidates: Vec<Candidate>,
-    plan: ComparisonPlan,
-    comparison: Comparison,
+    plan: Benchmark,
+    results: Results,
     ranked: Vec<Ranked>,
 }
 
@@ -137,16 +134,17 @@ impl RecommendArgs {
         Ok((deployment, question, self.system.clone().filter(|_| is_simulated)))
     }
 
-    fn with_load(&self, plan: &ComparisonPlan) -> Result<Benchmark> {
-        let mut benchmark = Benchmark::from(plan);
-        self.measuring.traffic.simulate(&mut benchmark)?;
-        Ok(benchmark)
+    /// The simulation of these candidates under the user's load.
+    fn plan(&self, candidates: &[Candidate], requirements: &Requirements) -> Result<Benchmark> {
+        let mut plan = self.requirements.plan(candidates, requirements.reads)?;
+        self.measuring.traffic.simulate(&mut plan)?;
+        Ok(plan)
     }
 
     fn contest<'c>(
         &'c self,
         candidates: &'c [Candidate],
-        plan: &'c ComparisonPlan,
+        plan: &'c Benchmark,
         requirements: &'c Requirements,
     ) -> Contest<'c> {
         Contest { candidates, plan, requirements, zone: self.requirements.clients_in.as_deref() }
@@ -159,15 +157,12 @@ impl RecommendArgs {
         requirements: &Requirements,
         simulation: Simulation,
     ) -> Result<[Vec<Candidate>; 2]> {
-        let plan = ComparisonPlan {
-            conditions: vec![FaultScenario::Healthy],
+        let mut short = Benchmark {
+            scenarios: vec![Scenario::Healthy],
             rounds: 1,
-            ..self.requirements.plan(all, requirements.reads)?
+            ..self.plan(all, requirements)?
         };
-        let mut short = self.with_load(&plan)?;
-        if let ops @ ..1000 = PRESELECTION_OPS / all.len() as u64
-            && Release::asked() > Release::Fifth
-        {
+        if let ops @ ..1000 = PRESELECTION_OPS / all.len() as u64 {
             // The usual rate would fall with the number of operations.
             if short.rates == Rates::Usual {
                 short.rates = Rates::These(vec![short.usual_rate(&short.rows[0])]);
@@ -175,8 +170,8 @@ impl RecommendArgs {
             short.length = Length::Operations;
             short.rows.iter_mut().for_each(|row| row.workload.clients.ops = ops.max(100));
         }
-        let comparison = simulation.run(&short, "preselecting", &|_| Vec::new())?;
-        let places = self.contest(all, &plan, requirements).preselect(&comparison);
+        let results = simulation.run(&short, "preselecting", &|_| Vec::new())?;
+        let places = self.contest(all, &short, requirements).preselect(&results);
         Ok(places.map(|places| places.into_iter().map(|place| all[place].clone()).collect()))
     }
 
@@ -208,13 +203,12 @@ impl RecommendArgs {
                 chosen.iter().chain(&fixed).any(|it| it.arguments == one.arguments)
             };
             let candidates: Vec<Candidate> = all.iter().filter(has).cloned().collect();
-            let plan = self.requirements.plan(&candidates, requirements.reads)?;
+            let plan = self.plan(&candidates, requirements)?;
             let contest = self.contest(&candidates, &plan, requirements);
-            let comparison = simulation.run(&self.with_load(&plan)?, "simulating", &|results| {
-                contest.undecided(results)
-            })?;
-            let ranked = rank(&candidates, &plan, &comparison, requirements, contest.zone);
-            Ok(Finalists { candidates, plan, comparison, ranked })
+            let results =
+                simulation.run(&plan, "simulating", &|results| contest.undecided(results))?;
+            let ranked = contest.rank(&results);
+            Ok(Finalists { candidates, plan, results, ranked })
         };
         let mut latest = run(&queue.iter().collect::<Vec<_>>())?;
         waiting.retain(|one| one.missed.is_empty());
@@ -222,12 +216,12 @@ impl RecommendArgs {
             // Later candidates are slower, so the search ends with the first of the queue that is not shown to fail.
             let standings = self
                 .contest(&latest.candidates, &latest.plan, requirements)
-                .standings(&latest.comparison);
+                .standings(&latest.results);
             let may_pass = |(one, standing): (&Candidate, &Standing)| {
                 standing.entry.missed == standing.entry.unknown
                     && queue.iter().any(|it| it.arguments == one.arguments)
             };
-            if latest.comparison.is_interrupted
+            if latest.results.is_interrupted
                 || latest.candidates.iter().zip(&standings).any(may_pass)
             {
                 break;
@@ -276,7 +270,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     // Settings that miss more are no alternatives.
     let fewest = all.iter().map(|one| one.missed.len()).min().unwrap_or(0);
     all.retain(|one| one.missed.len() <= fewest.max(1));
-    let Finalists { candidates, plan, comparison, ranked } =
+    let Finalists { candidates, plan, results, ranked } =
         args.finalists(&all, &requirements, Simulation { interrupt, output: args.output })?;
     let recommendation = RecommendationReport(Recommendation {
         system: &deployment.system,
@@ -285,7 +279,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         others: count - candidates.len(),
         ranked: &ranked,
         plan: &plan,
-        comparison: &comparison,
+        results: &results,
     });
     let best = ranked.first().map(|best| &candidates[best.candidate].config);
     let answer = best
@@ -302,10 +296,9 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     let unmet = answer.iter().filter(|_| has_other_causes).flat_map(|answer| theory.unmet(answer));
     notes.extend(unmet.map(|unmet| format!("With the nearest settings, {}.", unmet.why)));
     notes.extend(fixed_settings(dataset).filter(|_| is_unmet));
-    let (benchmark, provenance) = (args.with_load(&plan)?, super::compare::provenance());
-    let results = comparison.results(&benchmark);
+    let provenance = super::compare::provenance();
     let compared = Compared {
-        plan: &benchmark,
+        plan: &plan,
         results: &results,
         regressions: None,
         provenance: Some(&provenance),
@@ -329,7 +322,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         loses_rack: theory.zones.contains(&Domain::Rack),
     };
     let answer = recommendation.answer(&background);
-    let is_open = answer.exit_code() == 2 && !comparison.is_interrupted;
+    let is_open = answer.exit_code() == 2 && !results.is_interrupted;
     let answer = completed(answer, &|line| {
         if is_open {
             more_rounds(&line, args.requirements.rounds)

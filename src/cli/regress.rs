@@ -8,11 +8,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::Cancel;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::Existing;
-use quorate_knowledge::workloads::{File, Overrides, RunSpec, Target};
+use quorate_knowledge::workloads::{File, Overrides, Target, Workload};
 use quorate_output::report::{regressions_answer, regressions_junit};
 use quorate_output::view;
 use quorate_runs::answer::Rank;
@@ -115,7 +114,7 @@ impl Suite {
     /// The tests in a folder of the user, for a campaign of these workloads.
     pub(super) fn of_folder(
         dir: Option<&Path>,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
         jobs: Option<u16>,
     ) -> Result<Self> {
         let tests = dir.map(|dir| RegressionTest::read_all(dir, workloads)).transpose();
@@ -143,7 +142,7 @@ impl Suite {
         unreadable.retain(|test| !self.has(&test.id));
         self.unreadable.extend(unreadable);
         // A time limit should first cut those short that have been gone for long.
-        tests.stable_sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
+        tests.sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
         for mut test in tests {
             test.varied = None;
             // The night then says that its finding was not tested.
@@ -180,7 +179,7 @@ impl Suite {
             let [read, write] =
                 [real.modes.read, real.modes.write].map(|mode| Some(mode.to_owned()));
             test.file.apply_overrides(Overrides { read, write, ..Overrides::default() });
-            let RunSpec { target, config, node_names, .. } =
+            let Workload { target, config, node_names, .. } =
                 discovered(test.file.clone()).context(path.clone())?;
             (workload.target, workload.config, workload.node_names) = (target, config, node_names);
         }
@@ -249,16 +248,16 @@ impl Suite {
 }
 
 /// The workload of a file, after the members of a cluster that already runs have been discovered.
-fn discovered(mut file: File) -> Result<RunSpec> {
+fn discovered(mut file: File) -> Result<Workload> {
     ContainerArgs::default().set_up(&mut file, &[], (None, false))?;
-    if let RunSpec { target: Target::Existing(existing), nemesis, .. } = file.to_spec()? {
+    if let Workload { target: Target::Existing(existing), nemesis, .. } = file.resolve_to_run()? {
         file.use_discovered(discover_for_test(&existing, !nemesis.is_empty(), false)?);
     }
-    Ok(file.to_spec()?)
+    Ok(file.resolve_to_run()?)
 }
 
 /// The findings in files, folders, campaigns and archives.
-fn read(paths: &[PathBuf], against: &[RunSpec]) -> Result<Tests> {
+fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Tests> {
     let mut tests = Tests::default();
     for given in paths {
         let path = if has_nights(given) { given.join(FINDINGS) } else { given.clone() };
@@ -280,7 +279,7 @@ fn read(paths: &[PathBuf], against: &[RunSpec]) -> Result<Tests> {
 }
 
 /// Gives the one workload of `--like` the expectation under which its findings were failures.
-fn expect_as_found(against: &mut [RunSpec], tests: &[RegressionTest]) -> Result<()> {
+fn expect_as_found(against: &mut [Workload], tests: &[RegressionTest]) -> Result<()> {
     let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
     match (against, tests.first()) {
         ([workload], Some(first)) if names.len() == 1 && !first.workload.is_real() => {
@@ -324,7 +323,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
 }
 
 /// The tests that the options name, and the workloads whose clusters they get.
-fn tests_of(args: &RegressArgs) -> Result<(Tests, Vec<RunSpec>)> {
+fn tests_of(args: &RegressArgs) -> Result<(Tests, Vec<Workload>)> {
     let against = args.against.iter().map(|path| discovered(load(path)?));
     let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
     let mut file = File::standard();
@@ -334,7 +333,7 @@ fn tests_of(args: &RegressArgs) -> Result<(Tests, Vec<RunSpec>)> {
         .is_some()
         || args.database.is_any()
     {
-        against.push(file.to_spec()?);
+        against.push(file.resolve_to_run()?);
         expect_as_found(&mut against, &read(&args.findings, &[])?.ready)?;
     }
     let Tests { ready: mut tests, unreadable } = read(&args.findings, &against)?;
@@ -344,7 +343,7 @@ fn tests_of(args: &RegressArgs) -> Result<(Tests, Vec<RunSpec>)> {
         (*name).clone_into(&mut workload.name);
         tests = read(&args.findings, &against)?.ready;
     }
-    let is_used = |workload: &&RunSpec| {
+    let is_used = |workload: &&Workload| {
         tests.iter().any(|test| test.against.as_ref() == Some(&workload.name))
     };
     if let Some((path, _)) =

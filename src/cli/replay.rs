@@ -102,7 +102,7 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
 
 /// Simulates the run again, up to the first difference.
 fn repeat(dir: &RunDir, info: &RunInfo, quiet: bool) -> Result<Compared> {
-    let workload = super::workloads::load(&dir.file("workload.toml"))?.to_simulated_spec()?;
+    let workload = super::workloads::load(&dir.file("workload.toml"))?.resolve()?;
     let mut comparison = Comparison::new(dir)?;
     let decided = comparison.decided();
     let mut progress = Progress::begin("replaying", 1000, quiet);

@@ -369,7 +369,7 @@ fn spacetimes(
     {
         return Ok(Vec::new());
     }
-    let workload = super::workloads::load(&dir.file("workload.toml"))?.to_simulated_spec()?;
+    let workload = super::workloads::load(&dir.file("workload.toml"))?.resolve()?;
     Ok(behind(&workload, info.seed, result, certificate, trace))
 }
 

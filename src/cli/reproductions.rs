@@ -7,11 +7,11 @@ use anyhow::Result;
 use quorate_checker::Cancel;
 use quorate_harness::support::escape;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::counted;
 use quorate_runs::campaigns::nightly::{Campaign, shrink_to_script};
+use quorate_runs::campaigns::shrink;
 use quorate_runs::campaigns::torture::{self, CampaignStore, Group, Search, UNAVAILABLE, live};
-use quorate_runs::campaigns::{earlier, shrink};
 use quorate_runs::store::workload_file;
 use quorate_runs::support::extra;
 
@@ -31,7 +31,7 @@ pub(super) struct Reproduction {
     /// The arguments of `quorate run`.
     pub(super) arguments: String,
     /// The run, if it has yet to be shrunk.
-    whole: Option<(RunSpec, Seed)>,
+    whole: Option<(Workload, Seed)>,
 }
 
 /// Earlier releases have used the name as it is.
@@ -50,12 +50,14 @@ impl Reproductions<'_> {
     /// The shrunk workload of a group, if an earlier command has saved one.
     fn shrunk_before(&self, group: &Group) -> Option<PathBuf> {
         let find = |name: &String| {
-            earlier::finding_names(&group.finding).into_iter().find_map(|finding| {
-                earlier::file(
-                    &self.store.file(""),
-                    &format!("{name}-{finding}-{}-shrunk.toml", group.seed),
-                )
-            })
+            quorate_stored::campaign::finding_names(&group.finding).into_iter().find_map(
+                |finding| {
+                    quorate_stored::campaign::file(
+                        &self.store.file(""),
+                        &format!("{name}-{finding}-{}-shrunk.toml", group.seed),
+                    )
+                },
+            )
         };
         find(&file_name(group))
             .or_else(|| find(&group.workload))
@@ -122,19 +124,19 @@ impl Reproductions<'_> {
 
 /// The smallest reproduction of a finding; `None` if it cannot be shrunk.
 fn shrunk(
-    drawn: &RunSpec,
+    drawn: &Workload,
     seed: Seed,
     finding: &str,
     cancel: Cancel,
     describe: &dyn Fn(String),
-) -> Option<RunSpec> {
+) -> Option<Workload> {
     let begun = Instant::now();
     let go_on = |left: u64, what| {
         describe(format!("{finding}: {} left", counted(left, what)));
         begun.elapsed() < SHRINKING_MOST
     };
     if finding == UNAVAILABLE {
-        let mut go_on = |workload: &RunSpec| go_on(workload.clients.ops, "operation");
+        let mut go_on = |workload: &Workload| go_on(workload.clients.ops, "operation");
         return shrink::shrink_unavailable(drawn, seed, cancel, &mut go_on);
     }
     let mut story =

@@ -14,9 +14,9 @@ use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::explain::{Question, Requirements};
 use quorate_knowledge::guarantee::{Missed, RequiredModel};
 use quorate_knowledge::topology::Domain;
-use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{File, Overrides, Workload};
 use quorate_runs::campaigns::compare::{
-    self, Backend, Benchmark, Comparison, ComparisonPlan, Demands, FaultScenario,
+    Backend, Benchmark, Demands, Length, Results, Row, Scenario, Step, Undecided,
 };
 use quorate_runs::campaigns::recommend::{self, Candidate};
 
@@ -51,7 +51,7 @@ pub(super) struct ToleranceArgs {
     #[arg(long)]
     lose_rack: bool,
     /// Reads and writes must also go on while any one data centre or region is down.
-    #[arg(long, alias = "lose-region")]
+    #[arg(long)]
     lose_data_centre: bool,
 }
 
@@ -279,7 +279,7 @@ impl RequirementArgs {
     }
 
     /// The clusters of the candidates, with the clients and the network of the question.
-    pub(super) fn plan(&self, candidates: &[Candidate], reads: f64) -> Result<ComparisonPlan> {
+    pub(super) fn plan(&self, candidates: &[Candidate], reads: f64) -> Result<Benchmark> {
         let matrix = self.latencies.as_deref().map(measured).transpose()?;
         let base = with_limits(File::standard(), matrix.as_ref());
         // At least one operation in a thousand is a read, and one a write.
@@ -291,7 +291,7 @@ impl RequirementArgs {
             let overrides =
                 Overrides { ops: Some(1000), nemesis: Some(Vec::new()), ..Overrides::default() };
             let mut workload =
-                RunSpec { name: candidate.config.system.clone(), ..resolve(file, overrides)? };
+                Workload { name: candidate.config.system.clone(), ..resolve(file, overrides)? };
             workload.clients.registers.mix = Mix { read, write: 1000 - read, cas: 0 };
             zones.push(match (&self.latencies, &matrix) {
                 (Some(path), Some(matrix)) => apply(&mut workload, path, matrix)?,
@@ -312,16 +312,14 @@ impl RequirementArgs {
             bail!("--clients-in {zone}: expected {}", names.join(" or "));
         }
         let has_links = clusters.iter().all(|cluster| cluster.config.n > 1);
-        let conditions = [FaultScenario::Healthy, FaultScenario::Partitioned];
-        let conditions =
-            conditions.into_iter().filter(|one| has_links || *one == FaultScenario::Healthy);
-        Ok(ComparisonPlan {
-            candidates: clusters,
-            zones,
-            conditions: conditions.collect(),
-            backend: Backend::Simulated,
+        let partitioned = has_links.then_some(Scenario::Partitioned);
+        let rows = clusters.into_iter().zip(zones).map(|(cluster, zones)| Row::new(cluster, zones));
+        Ok(Benchmark {
+            scenarios: [Scenario::Healthy].into_iter().chain(partitioned).collect(),
             rounds: self.rounds,
             seed: self.seed,
+            length: Length::Operations,
+            ..Benchmark::new(rows.collect(), Backend::Simulated)
         })
     }
 }
@@ -339,16 +337,21 @@ impl Simulation {
         self,
         plan: &Benchmark,
         what: &'static str,
-        undecided: compare::Undecided<'_>,
-    ) -> Result<Comparison> {
+        undecided: Undecided<'_>,
+    ) -> Result<Results> {
         let cells = (plan.rows.len() * plan.scenarios.len()) as u64;
         let (total, cancel) = ((u64::from(plan.rounds) + 1) * cells, self.interrupt.cancel());
         let mut progress = Progress::begin(what, total, self.output.hides_progress());
-        let watch = &mut |runs: u64| {
-            progress.set(runs.min(total));
+        let mut begun = 0;
+        let watch = &mut |step: Step<'_>| {
+            if let Step::Begins { .. } = step {
+                progress.set(begun.min(total));
+                begun += 1;
+            }
             true
         };
-        let comparison = compare::compare_benchmark(plan, cancel, watch, undecided)?;
-        Ok(Comparison { is_interrupted: cancel.is_requested(), ..comparison })
+        let mut results = plan.run_with(cancel, watch, undecided);
+        results.is_interrupted = cancel.is_requested();
+        results.failure.take().map_or(Ok(results), |failure| Err(failure.into()))
     }
 }

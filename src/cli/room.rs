@@ -3,13 +3,13 @@
 use anyhow::{Result, bail};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::world::WorldKind;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::counted;
 use quorate_platform::memory::{MIB, Memory, show_bytes};
 use quorate_runs::run::Extent;
 
 /// Fails if the history of a run will not fit into memory. A run whose length cannot be foreseen passes.
-pub(super) fn ensure_for_run(workload: &RunSpec, seed: Seed, world: WorldKind) -> Result<()> {
+pub(super) fn ensure_for_run(workload: &Workload, seed: Seed, world: WorldKind) -> Result<()> {
     let Some(limit) = Memory::now().tightest() else { return Ok(()) };
     let is_too_large = |extent: &Extent| extent.bytes(workload) > limit.room();
     if workload.script.is_some() || !is_too_large(&Extent::at_most(workload)) {

@@ -14,7 +14,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_harness::world::WorldKind;
 use quorate_knowledge::explain::Requirements;
-use quorate_knowledge::workloads::{Overrides, RunSpec, Target};
+use quorate_knowledge::workloads::{Overrides, Target, Workload};
 use quorate_nodes::live::{RemoteSettings, RunPaths, enter_own_mounts};
 use quorate_output::report::{TraceBuilder, VerdictFile, junit, markdown};
 use quorate_platform::memory::{Limit, Memory};
@@ -146,7 +146,7 @@ impl RunArgs {
         self.time_limit.or(self.duration)
     }
 
-    fn bounds<'w>(&self, workload: &'w RunSpec) -> Bounds<'w> {
+    fn bounds<'w>(&self, workload: &'w Workload) -> Bounds<'w> {
         let room =
             if self.keep.record_only { None } else { Memory::now().tightest().map(Limit::room) };
         let bounds = Bounds::new(workload, room, self.time_limit());
@@ -159,7 +159,7 @@ impl RunArgs {
     }
 
     /// Writes the files that were asked for, besides those in the directory of the run.
-    fn write_for_ci(&self, workload: &RunSpec, result: &VerdictFile) {
+    fn write_for_ci(&self, workload: &Workload, result: &VerdictFile) {
         self.ci.write(&junit(&workload.name, result), &markdown(&workload.name, result));
     }
 
@@ -245,7 +245,7 @@ struct Performed {
 
 fn perform(
     args: &RunArgs,
-    (workload, required): (&RunSpec, Option<&Requirements>),
+    (workload, required): (&Workload, Option<&Requirements>),
     (dir, info): (&RunDir, &RunInfo),
     interrupt: Interrupt,
 ) -> Result<Performed> {
@@ -282,7 +282,12 @@ fn default_seed() -> Result<Seed> {
 }
 
 /// Makes sure that this machine can run the workload, before any file is written.
-fn prepare_machine(args: &RunArgs, workload: &RunSpec, seed: Seed, world: WorldKind) -> Result<()> {
+fn prepare_machine(
+    args: &RunArgs,
+    workload: &Workload,
+    seed: Seed,
+    world: WorldKind,
+) -> Result<()> {
     enter_namespace_of_user(workload, Some(world))?;
     if let Target::Installed(choice) = &workload.target {
         choice.find()?;

@@ -6,7 +6,7 @@ use anyhow::Result;
 use quorate_checker::Budget;
 use quorate_harness::support::escape;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{RunSpec, slug};
+use quorate_knowledge::workloads::{Workload, slug};
 use quorate_output::report::{counted, entry, explanation, script_picture};
 use quorate_runs::judge::judge;
 use quorate_runs::run::simulate;
@@ -29,7 +29,7 @@ pub(super) struct Saved {
 }
 
 /// Saves a workload with a script, and a picture of the violation next to it. The default file is named after the workload.
-pub(super) fn save(workload: &RunSpec, file: Option<&OutputFile>) -> Result<Saved> {
+pub(super) fn save(workload: &Workload, file: Option<&OutputFile>) -> Result<Saved> {
     let text = workload_file::text(workload, None);
     let (file, text) = match file {
         Some(file) => (file.clone(), text),
@@ -49,7 +49,7 @@ pub(super) fn save(workload: &RunSpec, file: Option<&OutputFile>) -> Result<Save
 }
 
 /// The result, the steps and the violations of a saved script as text.
-pub(super) fn script_text(workload: &RunSpec, saved: &Saved) -> String {
+pub(super) fn script_text(workload: &Workload, saved: &Saved) -> String {
     let mut text = String::new();
     let run = simulate(workload, Seed(0), None, &mut |_| true);
     let run = run.expect("nothing is written, and the history is short");

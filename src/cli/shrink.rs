@@ -10,7 +10,7 @@ use quorate_harness::promise::{Condition, promise};
 use quorate_harness::support::escape;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, parse_duration};
-use quorate_knowledge::workloads::{Clients, NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{Clients, NamedAnomaly, Workload};
 use quorate_output::report::{VerdictFile, configuration, counted, entry, wrap};
 use quorate_runs::campaigns::shrink::{self, Shrunk, Size, Unshrinkable};
 use quorate_runs::campaigns::torture::UNAVAILABLE;
@@ -56,7 +56,7 @@ pub(super) struct ShrinkArgs {
     #[arg(long, value_name = "NAME", value_parser = anomaly)]
     anomaly: Option<NamedAnomaly>,
     /// Time limit, after which the smallest reproduction so far is the result.
-    #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration, default_value = "30s")]
+    #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration, default_value = "30s")]
     time: Nanos,
     /// File for the result, with its picture next to it as .svg (default: named after the workload).
     #[arg(long, value_name = "FILE", value_parser = Kind::Workload.option())]
@@ -73,11 +73,11 @@ fn anomaly(name: &str) -> Result<NamedAnomaly, String> {
 
 impl ShrinkArgs {
     /// The workload and seed to shrink.
-    fn subject(&self) -> Result<(RunSpec, Seed)> {
+    fn subject(&self) -> Result<(Workload, Seed)> {
         if self.path.is_dir() {
             let dir = RunDir::open(&self.path)?;
             let seed = dir.info()?.seed;
-            let mut workload = load(&dir.file("workload.toml"))?.to_spec()?;
+            let mut workload = load(&dir.file("workload.toml"))?.resolve_to_run()?;
             let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
             workload.name = name.unwrap_or(workload.name);
             if self.seed.is_some() {
@@ -88,7 +88,7 @@ impl ShrinkArgs {
             return Ok((workload, seed));
         }
         let file = load(&self.path)?;
-        let workload = file.to_simulated_spec()?;
+        let workload = file.resolve()?;
         match (self.seed.or(file.seed()), &workload.script) {
             (Some(seed), _) => Ok((workload, seed)),
             (None, Some(_)) => Ok((workload, Seed(0))),
@@ -100,7 +100,7 @@ impl ShrinkArgs {
 /// Shrinks a run without a violation, if some client is unavailable after the last fault.
 fn shrink_stuck(
     args: &ShrinkArgs,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     interrupt: Interrupt,
 ) -> Result<Exit> {
@@ -148,7 +148,7 @@ fn shrink_stuck(
 /// Prints why the run was not shrunk.
 fn not_shrunk(
     args: &ShrinkArgs,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     why: &Unshrinkable,
 ) -> Result<Exit> {
@@ -175,7 +175,7 @@ fn exit(interrupt: Interrupt) -> Exit {
 }
 
 /// The size of a workload as text.
-fn loaded(workload: &RunSpec) -> String {
+fn loaded(workload: &Workload) -> String {
     let Clients { ops, count, .. } = workload.clients;
     let faults = workload.nemesis.len() as u64;
     format!(
@@ -224,7 +224,7 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
 }
 
 /// Reproduces the anomaly of a real system's run in the model of that system.
-fn shrink_real(args: &ShrinkArgs, real: &RunSpec, interrupt: Interrupt) -> Result<Exit> {
+fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Result<Exit> {
     let path = args.path.join("verdict.json");
     let verdict = VerdictFile::read(&path).context("expected a run that has ended")?;
     if verdict.verdict.is_none() {
@@ -286,7 +286,7 @@ fn shrink_real(args: &ShrinkArgs, real: &RunSpec, interrupt: Interrupt) -> Resul
 /// Saves and prints the script for the run with this seed or, without one, for the model of a real system.
 fn report(
     args: &ShrinkArgs,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Option<Seed>,
     shrunk: &Shrunk,
     interrupt: Interrupt,
@@ -310,7 +310,7 @@ fn report(
     Ok(exit(interrupt))
 }
 
-fn as_text(workload: &RunSpec, seed: Option<Seed>, shrunk: &Shrunk, saved: &Saved) -> String {
+fn as_text(workload: &Workload, seed: Option<Seed>, shrunk: &Shrunk, saved: &Saved) -> String {
     let config = configuration(&workload.config);
     let mut text = match seed {
         Some(seed) => format!("{}: {config}; seed {seed}\n\n", workload.name),

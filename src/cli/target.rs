@@ -16,7 +16,7 @@ use quorate_harness::world::WorldKind;
 use quorate_knowledge::databases::live::{Modes, commands_of};
 use quorate_knowledge::explain::Options;
 use quorate_knowledge::guarantee::{RequiredModel, Requirements};
-use quorate_knowledge::workloads::{Aspect, File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{Aspect, File, Overrides, Workload};
 use quorate_output::report::entry;
 
 use super::connect::{TlsArgs, discover_for_test};
@@ -80,7 +80,7 @@ pub(super) struct TargetArgs {
     maelstrom_workload: Option<String>,
     /// Consistency model or isolation level that your own program or store must satisfy, such as serializable (default:
     /// linearizable, or the one that Maelstrom checks). For any other cluster, the weakest acceptable guarantee, as in `quorate explain`.
-    #[arg(long = "consistency", alias = "condition", value_name = "MODEL")]
+    #[arg(long = "consistency", value_name = "MODEL")]
     condition: Option<String>,
     #[command(flatten)]
     tolerance: ToleranceArgs,
@@ -136,7 +136,7 @@ pub(super) struct TargetArgs {
 
 /// A workload with the options applied.
 pub(super) struct Resolved {
-    pub(super) workload: RunSpec,
+    pub(super) workload: Workload,
     /// The whole cluster of a database, of which the run may only have the replicas of one key.
     pub(super) cluster: Option<Options>,
     pub(super) required: Option<Requirements>,
@@ -414,7 +414,7 @@ impl TargetArgs {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }
         // Whatever is wrong without the cluster is found before it is contacted.
-        let mut workload = file.to_spec()?;
+        let mut workload = file.resolve_to_run()?;
         if let Some(path) = &self.latencies {
             let world = world_of(world, &workload)?;
             if workload.script.is_some()
@@ -437,7 +437,7 @@ impl TargetArgs {
             !workload.nemesis.is_empty(),
             self.dry_run,
         )?);
-        let workload = file.to_spec()?;
+        let workload = file.resolve_to_run()?;
         let cluster = workload
             .existing()
             .filter(|_| required.is_some())
@@ -459,7 +459,7 @@ pub(super) fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
 }
 
 /// Prints what each of so many runs would do in a cluster that already runs.
-pub(super) fn plan(workload: &RunSpec, runs: u64) -> Result<Exit> {
+pub(super) fn plan(workload: &Workload, runs: u64) -> Result<Exit> {
     let Some(existing) = workload.existing() else {
         bail!("--dry-run only applies to a cluster that already runs; expected --connect as well");
     };

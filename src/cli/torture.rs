@@ -12,7 +12,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND, parse_duration};
 use quorate_knowledge::workloads::{
-    Aspect, Caveats, Expectation, Overrides, RunSpec, Target, slug,
+    Aspect, Caveats, Expectation, Overrides, Target, Workload, slug,
 };
 use quorate_output::report::{counted, detection_power};
 use quorate_runs::campaigns::calibrate::Power;
@@ -79,7 +79,7 @@ pub(super) struct TortureArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX), required_unless_present_any = ["time", "dry_run"])]
     runs: Option<u64>,
     /// Time limit, such as 30m, which shrinking may exceed by a tenth or by 5s; if it ends the campaign before --runs, the result is inconclusive.
-    #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
     /// End the campaign at its first failure, and shrink that.
     #[arg(long, conflicts_with = "known")]
@@ -96,7 +96,7 @@ pub(super) struct TortureArgs {
     shard: Shard,
     /// Seed of the first run, from which others count up: a number, 0x… or a git commit (default: 1; with --archive, a
     /// new one).
-    #[arg(long = "seed", alias = "seed-from", value_name = "SEED")]
+    #[arg(long = "seed", value_name = "SEED")]
     seed_from: Option<Seed>,
     /// Directory for the campaign (default: torture, or torture-2 if that has another campaign; with --archive, one in the archive).
     /// The same command continues the campaign. Without this option, a finished one starts anew.
@@ -111,7 +111,7 @@ pub(super) struct TortureArgs {
     #[command(flatten)]
     outcome: OutcomeArgs,
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
-    #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long = "duration", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = activity_named,
         help = "Spend a campaign of real servers on these activities alone (default: all take turns, after a probe)",
@@ -154,7 +154,7 @@ impl TortureArgs {
 
     /// A workload for a campaign. Without a file, a database is only expected to keep its guarantee, and
     /// whatever no option has set varies. So does whatever the file of a server of the user leaves open.
-    fn varied(&self, path: Option<&Path>, resolved: Resolved) -> (RunSpec, Origin) {
+    fn varied(&self, path: Option<&Path>, resolved: Resolved) -> (Workload, Origin) {
         let Resolved { mut workload, mut open, .. } = resolved;
         open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
         if path.is_none() && matches!(&workload.target, Target::Installed(_)) {
@@ -171,10 +171,10 @@ impl TortureArgs {
             return (workload, origin);
         }
         let stem = origin.file.as_deref().unwrap_or_default();
-        (RunSpec { name: slug(&format!("{stem} {}", workload.name)), ..workload }, origin)
+        (Workload { name: slug(&format!("{stem} {}", workload.name)), ..workload }, origin)
     }
 
-    fn plan(&self, workloads: Vec<RunSpec>) -> Result<Plan> {
+    fn plan(&self, workloads: Vec<Workload>) -> Result<Plan> {
         // Files and findings are named after them.
         let mut names: Vec<(String, &str)> = workloads
             .iter()
@@ -216,7 +216,7 @@ impl TortureArgs {
             );
         }
         let are_real = live::are_real(&plan.workloads, &simulated, &real)?;
-        let has_own_faults = |workload: &&RunSpec| !workload.varied.contains(&Aspect::Faults);
+        let has_own_faults = |workload: &&Workload| !workload.varied.contains(&Aspect::Faults);
         if let Some(fixed) =
             plan.workloads.iter().find(has_own_faults).filter(|_| !self.activity.is_empty())
         {
@@ -349,7 +349,7 @@ struct Origin {
 
 impl Origin {
     /// Also takes those faults out of the workload.
-    fn of(workload: &mut RunSpec, path: Option<&Path>) -> Self {
+    fn of(workload: &mut Workload, path: Option<&Path>) -> Self {
         let left_out = leave_out_impossible_faults(workload);
         let is_drawn = workload.varied.contains(&Aspect::Faults);
         let mut caveats = workload.caveats();
@@ -362,7 +362,7 @@ impl Origin {
         Self { file, caveats, left_out }
     }
 
-    fn add_to(self, about: &mut About, workload: &RunSpec, ops: u64) {
+    fn add_to(self, about: &mut About, workload: &Workload, ops: u64) {
         let mut profile = Profile::of(workload, self.file.as_deref(), ops);
         profile.left_out = self.left_out.iter().map(|fault| fault.kind.to_owned()).collect();
         about.profiles.insert(workload.name.clone(), profile);
@@ -422,7 +422,6 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
 
     nights.make_room(args.store.as_slice())?;
     let (dir, _lock) = args.store(&mut plan, nights)?;
-    quorate_runs::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
     let mut about = labelled(&dir, nights)?;
     for (origin, workload) in origins.into_iter().zip(&plan.workloads) {
         origin.add_to(&mut about, workload, plan.ops);
@@ -495,7 +494,7 @@ fn dry_run(args: &TortureArgs, plan: &Plan) -> Result<Exit> {
 }
 
 /// The most runs that the campaign can make, if all are as long as those of this workload.
-fn most_runs(args: &TortureArgs, plan: &Plan, workload: &RunSpec) -> u64 {
+fn most_runs(args: &TortureArgs, plan: &Plan, workload: &Workload) -> u64 {
     let in_time = args.time.map(|time| time.div_ceil(workload.clients.time_limit.max(1)));
     plan.trial_count().into_iter().chain(in_time).min().unwrap_or(1)
 }
@@ -718,6 +717,6 @@ fn far(plan: &Plan, tally: &Tally, before: u64, elapsed: Duration) -> String {
 /// How likely these runs were to catch bugs.
 fn power(calibration: &Power, plan: &Plan, tally: &Tally) -> Vec<String> {
     let runs = tally.trials / plan.workloads.len() as u64;
-    let quote = |workload: &RunSpec| detection_power(calibration, &workload.name, plan.ops, runs);
+    let quote = |workload: &Workload| detection_power(calibration, &workload.name, plan.ops, runs);
     plan.workloads.iter().flat_map(quote).collect()
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::list;
 use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use quorate_knowledge::workloads::File;
@@ -72,7 +71,7 @@ pub(super) fn workloads(args: &WorkloadsArgs) -> Result<Exit> {
 fn listing() -> String {
     let (mut text, mut before) = (String::new(), "");
     let mut all: Vec<BuiltIn> = BuiltIn::all().collect();
-    all.stable_sort_by_key(|one| !one.full_name().starts_with("first-steps/"));
+    all.sort_by_key(|one| !one.full_name().starts_with("first-steps/"));
     for one in all {
         let folder = one.full_name().trim_end_matches(one.name());
         if std::mem::replace(&mut before, folder) != folder {

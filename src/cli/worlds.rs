@@ -5,7 +5,7 @@ use quorate_harness::nemesis::Part;
 use quorate_harness::program::Interface;
 use quorate_harness::support::feature::missing_feature;
 use quorate_harness::world::WorldKind;
-use quorate_knowledge::workloads::{LiveSettings, RunSpec, Target};
+use quorate_knowledge::workloads::{LiveSettings, Target, Workload};
 use quorate_nodes::live::{enter_user_namespace, is_rootless};
 use quorate_nodes::machine::missing_for_namespaces;
 use quorate_platform::os::{USE_A_CLUSTER, need_linux};
@@ -13,7 +13,7 @@ use quorate_platform::os::{USE_A_CLUSTER, need_linux};
 use super::failure::NoCluster::NoNamespaces;
 
 /// The world in which a workload runs.
-pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<WorldKind> {
+pub(super) fn world_of(asked: Option<WorldKind>, workload: &Workload) -> Result<WorldKind> {
     match (&workload.target, asked) {
         (Target::Simulated, world) => Ok(world.unwrap_or_default()),
         (Target::Installed(_), None | Some(WorldKind::Netns)) => Ok(WorldKind::Netns),
@@ -33,7 +33,7 @@ pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<W
 }
 
 /// Lets nodes in namespaces run without root, by executing this program again in a user namespace.
-pub(super) fn enter_namespace_of_user(workload: &RunSpec, world: Option<WorldKind>) -> Result<()> {
+pub(super) fn enter_namespace_of_user(workload: &Workload, world: Option<WorldKind>) -> Result<()> {
     if world_of(world, workload)? != WorldKind::Netns {
         return Ok(());
     }
@@ -53,7 +53,7 @@ pub(super) fn enter_namespace_of_user(workload: &RunSpec, world: Option<WorldKin
 }
 
 /// Fails if a workload needs something that only the simulator, or another world, supports.
-pub(super) fn reject_unsupported(workload: &RunSpec, world: WorldKind) -> Result<()> {
+pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Result<()> {
     if workload.script.is_some() {
         bail!("a script controls every message; expected --world sim");
     }
@@ -116,7 +116,7 @@ pub(super) fn reject_unsupported(workload: &RunSpec, world: WorldKind) -> Result
 }
 
 /// Checks that a remote world has a host for each node, and other worlds have none.
-pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &RunSpec) -> Result<()> {
+pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &Workload) -> Result<()> {
     let (hosts, nodes) = (hosts.len(), workload.node_names.len());
     match world {
         WorldKind::Remote if hosts != nodes => {
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn only_what_a_world_lacks_is_blamed() {
-        let mut workload = File::standard().to_simulated_spec().expect("it is valid");
+        let mut workload = File::standard().resolve().expect("it is valid");
         (workload.sim.network.loss, workload.sim.network.duplication) = (0.1, 0.2);
         let error = |world| reject_unsupported(&workload, world).expect_err("messages").to_string();
         assert!(error(WorldKind::Processes).contains("network.loss = 0.1;"));

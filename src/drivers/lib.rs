@@ -8,7 +8,6 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
 mod common;
-pub mod compat;
 mod templated;
 
 mod cassandra;

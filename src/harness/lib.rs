@@ -12,7 +12,6 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
 pub mod client;
-pub mod compat;
 pub mod generator;
 pub mod latency;
 pub mod nemesis;

@@ -9,7 +9,6 @@
 )]
 #![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
-pub mod compat;
 pub mod embedded;
 pub mod http_interface;
 pub mod live;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_knowledge::databases::internals::KnownBug;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::MERGED_LOG;
 
 use crate::support::lines::lines;
@@ -16,7 +16,7 @@ pub struct Symptoms {
 }
 
 /// A sentence for each bug of its system that fits the run in this directory.
-pub fn resembled(workload: &RunSpec, dir: &Path, symptoms: Symptoms) -> Vec<String> {
+pub fn resembled(workload: &Workload, dir: &Path, symptoms: Symptoms) -> Vec<String> {
     let Some(real) = workload.real().filter(|_| workload.own_server().is_none()) else {
         return Vec::new();
     };

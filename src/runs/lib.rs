@@ -11,8 +11,8 @@
 
 pub mod answer;
 pub mod campaigns;
-pub mod compat;
 mod error;
+pub mod evidence;
 pub mod experiments;
 pub mod judge;
 pub mod known_bugs;

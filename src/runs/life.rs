@@ -15,9 +15,10 @@ use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::counted;
 use quorate_harness::world::{LiveError, Traffic, World, WorldKind};
 use quorate_knowledge::guarantee::Requirements;
-use quorate_knowledge::workloads::{RunSpec, Target};
+use quorate_knowledge::workloads::{Target, Workload};
 use quorate_nodes::live::{ClusterSlot, Live, LiveSpec, RunPaths};
 
+use crate::evidence::{NodeFailure, StoreEvidence};
 use crate::judge::gate::Marks;
 use crate::judge::{
     Grounds, Headline, Judged, Mark, Summary, gaps_of_streamed, judge_with_grounds, streamed,
@@ -28,12 +29,12 @@ use crate::run::{
     Bounds, Cut, Progress, Run, RunError, Stage, run_with_notices, simulate_with, start_world,
 };
 use crate::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
-use crate::timing::{NodeFailure, Timing};
+use crate::timing::Timing;
 use crate::verdict::{VerdictFile, caveats_of_run};
 
 /// A run that is about to begin.
 pub struct Life<'r> {
-    pub workload: &'r RunSpec,
+    pub workload: &'r Workload,
     pub dir: &'r RunDir,
     /// Has the world and the seed.
     pub info: RunInfo,
@@ -106,6 +107,7 @@ pub struct Checked {
     pub duration: Nanos,
     pub traffic: Traffic,
     pub timing: Timing,
+    pub evidence: StoreEvidence,
     /// Whether the run stopped early, for any reason.
     pub was_stopped: bool,
     /// The limit that stopped it, if one did.
@@ -147,7 +149,7 @@ impl Life<'_> {
             run.ask_rule(workload, &self.paths);
         }
         self.save_end(&run, digest?)?;
-        let (seed, failure) = (self.info.seed, run.timing.service.store.node_failure.take());
+        let (seed, failure) = (self.info.seed, run.evidence.node_failure.take());
         let outcome = if self.options.record_only {
             self.conclude_unchecked(run, cut)?
         } else {
@@ -211,6 +213,7 @@ impl Life<'_> {
     fn conclude(self, run: Run, cut: Option<Cut>, observer: &mut dyn Observer) -> Result<Outcome> {
         let Self { workload, dir, info, options, .. } = self;
         let (duration, traffic, timing) = (run.duration, run.traffic, run.timing.clone());
+        let evidence = run.evidence.clone();
         let (was_stopped, budget) = (run.stopped_at.is_some(), observer.begin_check(&run));
         let (mut judged, grounds) =
             judge_with_grounds(workload, run, budget, || observer.checked_key());
@@ -233,7 +236,8 @@ impl Life<'_> {
             &judged,
         )
         .with_grounds(&grounds);
-        verdict.caveats = caveats_of_run(workload, &timing, &judged, Some(&grounds));
+        verdict.missing_writes = evidence.missing_writes;
+        verdict.caveats = caveats_of_run(workload, &timing, &evidence, &judged, Some(&grounds));
         dir.save_gaps(&with_cut(&grounds.gaps_of_history, cut))?;
         verdict.save(dir)?;
         dir.replace("certificate.json", |mut out| judged.certificate.write(&mut out))?;
@@ -245,6 +249,7 @@ impl Life<'_> {
             duration,
             traffic,
             timing,
+            evidence,
             was_stopped,
             cut,
         })))
@@ -263,7 +268,7 @@ impl Life<'_> {
 
 /// Puts the failure of a node before the outcome of the history that it has ended.
 fn after_node_failure(
-    (workload, seed): (&RunSpec, Seed),
+    (workload, seed): (&Workload, Seed),
     dir: &RunDir,
     failure: NodeFailure,
     outcome: Outcome,
@@ -308,7 +313,7 @@ pub type Recorded = (History, Vec<Event>, Vec<Gap>);
 /// Judges one round of a benchmark; `None` if it was cancelled. Its cluster outlasts it, so it has only the steps 2 and 3.
 /// Its history is returned if it breaks the guarantee.
 pub(crate) fn conclude_benchmark(
-    workload: &RunSpec,
+    workload: &Workload,
     run: Run,
     cancel: Cancel,
 ) -> Option<(Summary, Assessment, Option<Recorded>)> {

@@ -311,7 +311,8 @@ impl<'f> Recorder<'f> {
             | Action::Enqueue(value)
             | Action::Send(value)
             | Action::Poll(value)
-            | Action::Echo(value) => Datum::Int(value),
+            | Action::Echo(value)
+            | Action::Own { value, .. } => Datum::Int(value),
             Action::Lock(action) => action.argument(),
             Action::Call(procedure) => procedure.argument(),
             Action::Transact(transaction) => transaction.datum(self.object, operation.key),

@@ -21,10 +21,9 @@ pub use faults::FaultWindow;
 pub(crate) use faults::Faults;
 pub use quorate_harness::object::ObjectOp;
 pub(crate) use runner::{
-    Ended, FirstValues, Load, Observed, Routing, Served, SimulatedRun, Stall, count_lost_writes,
-    offer, preload,
+    Ended, FirstValues, Load, Observed, Routing, Served, Stall, count_lost_writes, offer, preload,
 };
-pub use runner::{FinalReads, LostWrites, Recovery};
+pub use runner::{FinalReads, LostWrites, Recovery, SimulatedRun};
 
 use std::io::Write;
 use std::sync::mpsc::Sender;
@@ -37,11 +36,12 @@ use quorate_harness::simulator::{Coverage, Detail};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::Recording;
-use quorate_harness::world::{LiveError, Traffic, TrafficTimeline, World, WorldError, WorldKind};
-use quorate_knowledge::workloads::{Clients, RunSpec};
+use quorate_harness::world::{LiveError, Traffic, TrafficTimeline, World, WorldKind};
+use quorate_knowledge::workloads::{Clients, Workload};
 use quorate_nodes::http_interface::{NO_DECIMAL_INTEGER, PRECONDITION_FAILED};
 use quorate_nodes::live::{Live, LiveSpec, RunPaths};
 
+use crate::evidence::StoreEvidence;
 use crate::experiments::Operator;
 use crate::record::Recorder;
 use crate::timing::Timing;
@@ -71,6 +71,8 @@ pub struct Run {
     pub recovery: Option<Recovery>,
     /// Latencies of operations.
     pub timing: Timing,
+    /// What the store has shown besides the values in the history.
+    pub evidence: StoreEvidence,
     /// What clients saw besides what the history has.
     pub seen: ResponseCounts,
     /// The number of events when the run was stopped early; `None` if it was not.
@@ -159,7 +161,7 @@ impl Progress {
 /// Writes `history.jsonl` to `file` during the run. `watch` is called regularly, and stops the run early by returning
 /// false; all faults are healed even then.
 pub fn simulate(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     file: Option<&mut dyn Write>,
     watch: &mut dyn FnMut(Progress) -> bool,
@@ -173,7 +175,7 @@ pub fn simulate(
 /// # Panics
 /// If the workload was not resolved and its script is invalid.
 pub fn simulate_with(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     recorder: Recorder<'_>,
     detail: Detail,
@@ -191,7 +193,7 @@ pub fn simulate_with(
     }
     let (run, responders) = responders::during(simulate);
     let mut run = run?;
-    run.timing.service.store.replicas_by_call = replicas::of_simulation(&run.history, &responders);
+    run.evidence.replicas_by_call = replicas::of_simulation(&run.history, &responders);
     Ok(run)
 }
 
@@ -200,7 +202,7 @@ pub fn simulate_with(
 /// # Panics
 /// If the workload was not resolved and its script is invalid.
 pub fn simulate_recording(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Run, Recording), RunError> {
@@ -210,24 +212,11 @@ pub fn simulate_recording(
     Ok((run, trace.expect("it was recorded")))
 }
 
-/// Runs a workload in a live world of this `kind`, or on the system or program that the workload names.
-pub(crate) fn run_live(
-    place: &RunPaths,
-    kind: WorldKind,
-    recorder: Recorder<'_>,
-    workload: &RunSpec,
-    seed: Seed,
-    watch: &mut dyn FnMut(Progress) -> bool,
-) -> Result<Run, RunError> {
-    let mut world = start_world(place, kind, workload, seed).map_err(WorldError::from)?;
-    run_in(&mut *world, recorder, workload, seed, watch)
-}
-
 /// Runs a workload without a script in any world. A node that fails is an error.
-pub(crate) fn run_in(
+pub fn run_in(
     world: &mut dyn World,
     recorder: Recorder<'_>,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
@@ -238,7 +227,7 @@ pub(crate) fn run_in(
 pub(crate) fn run_with_notices(
     world: &mut dyn World,
     recorder: Recorder<'_>,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     notices: Option<Sender<String>>,
     watch: &mut dyn FnMut(Progress) -> bool,
@@ -253,7 +242,7 @@ pub(crate) fn run_with_notices(
 pub(crate) fn operate<T>(
     world: &mut dyn World,
     recorder: Recorder<'_>,
-    workload: &RunSpec,
+    workload: &Workload,
     goes_on: &dyn Fn() -> bool,
     work: impl FnOnce(&mut dyn Operator) -> T,
 ) -> (T, Run) {
@@ -265,13 +254,13 @@ pub(crate) fn operate<T>(
 
 /// The stores that the tests of the command line put in the place of live clusters.
 pub static STAND_IN: std::sync::OnceLock<StartStore> = std::sync::OnceLock::new();
-type StartStore = fn(&RunSpec) -> Box<dyn World>;
+type StartStore = fn(&Workload) -> Box<dyn World>;
 
 /// Like [`start_live`], for the commands that tests run on stores of their own.
 pub(crate) fn start_world(
     place: &RunPaths,
     kind: WorldKind,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
 ) -> Result<Box<dyn World>, LiveError> {
     if let Some(store) = STAND_IN.get() {
@@ -284,7 +273,7 @@ pub(crate) fn start_world(
 pub(crate) fn start_live(
     place: &RunPaths,
     kind: WorldKind,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
 ) -> Result<Live, LiveError> {
     Live::launch(place, LiveSpec::of(workload, kind), seed)

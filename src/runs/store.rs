@@ -17,20 +17,17 @@ use std::time::{Duration, UNIX_EPOCH};
 use anyhow::{Context, Result, bail};
 use quorate_checker::{Gap, StoredGaps};
 use quorate_harness::simulator;
-use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::world::{TrafficTimeline, WorldKind};
-use quorate_knowledge::compat;
 use quorate_knowledge::workloads::slug;
+use quorate_stored::run::INFO as FORMAT;
 use serde::{Deserialize, Serialize};
 
 use crate::support::digest::Sha256;
 use crate::support::version;
 
 /// The current format version of run directories.
-const VERSION: u32 = 2;
-const FORMAT: Format =
-    Format { name: "the description of a run", version: VERSION, earlier: compat::run::EARLIER };
+const VERSION: u32 = FORMAT.version;
 /// Maximum number of bytes of history that are buffered in this process.
 const UNFLUSHED_BYTES_MAX: usize = 64 << 10;
 
@@ -75,7 +72,6 @@ pub struct RunInfo {
 
 /// The build of Quorate that made a run, as `run.json` has it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Build {
     /// The commit; `None` for runs of version 0.1.0.
     pub commit: Option<String>,

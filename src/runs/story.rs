@@ -12,11 +12,11 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::{all_of, millis_in_table};
 use quorate_harness::trace::{Ending, Incident, SpaceTime};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
+use crate::evidence::Replicas;
 use crate::judge::as_set;
 use crate::run::simulate_recording;
-use crate::timing::Replicas;
 
 #[derive(Debug, Clone, Default)]
 pub struct Story {
@@ -38,14 +38,19 @@ struct Cited<'r> {
 }
 
 struct Teller<'r> {
-    workload: &'r RunSpec,
+    workload: &'r Workload,
     config: &'r Configuration,
     /// Empty for a run with events that no trace can follow, such as a restore.
     trace: SpaceTime,
 }
 
 /// The story of a register's counterexample. `until` is a time by which its operations have ended.
-pub fn tell(workload: &RunSpec, seed: Seed, proof: &KeyCertificate, until: Nanos) -> Option<Story> {
+pub fn tell(
+    workload: &Workload,
+    seed: Seed,
+    proof: &KeyCertificate,
+    until: Nanos,
+) -> Option<Story> {
     let KeyProof::Invalid { operations, anomaly, .. } = &proof.proof else { return None };
     let key: Key = proof.key.to_string().parse().ok()?;
     if workload.clients.registers.object != Object::Register {
@@ -64,7 +69,7 @@ pub fn tell(workload: &RunSpec, seed: Seed, proof: &KeyCertificate, until: Nanos
             Value::Int(value) => Some(*value),
             _ => None,
         };
-        let replicas = match run.timing.service.store.replicas_by_call.get(&call) {
+        let replicas = match run.evidence.replicas_by_call.get(&call) {
             Some(Replicas::Acknowledged(nodes) | Replicas::Answered(nodes)) => *nodes,
             _ => NodeSet::EMPTY,
         };

@@ -5,7 +5,6 @@
 
 mod service;
 mod stalls;
-mod store;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -18,12 +17,6 @@ use serde::{Deserialize, Serialize};
 
 pub use service::Service;
 pub(crate) use stalls::Availability;
-pub(crate) use store::{
-    Absence, AuditRestart, BrokenRule, Contradiction, Disagreement, Divergence, FinalWrites,
-    ForbiddenLine, Hang, LastingOutage, MissingWrites, NodeFailure, Remains, Replicas,
-    ReplicasByCall, Shortfall, VersionedOp,
-};
-pub use store::{OwnOutcomes, ReplicaComparison, RuleAnswer, StoreEvidence};
 
 /// What a run has not tested if no fault struck at a line that its campaign had learned.
 pub(crate) const NO_LEARNED_STRIKE: &str =
@@ -40,7 +33,6 @@ const BATCH: usize = 2048;
 pub struct Timing {
     functions: BTreeMap<&'static str, TimeHistogram>,
     batch: Vec<(&'static str, Nanos)>,
-    #[doc(hidden)]
     pub service: Service,
 }
 

@@ -1,6 +1,6 @@
 //! Random questions that fail, with all that their answers advise: no advice is refused, and each does what it says.
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -16,7 +16,7 @@ fn rounds() -> usize {
 
 /// A cluster with random settings, and what is required of it.
 fn question(system: usize, rng: &mut ChaCha8Rng) -> [String; 2] {
-    let system = &SYSTEMS[system];
+    let system = &MODELLED_SYSTEMS[system];
     let mut pick = |all: &[&'static str]| *all.choose(rng).expect("there are some");
     let shape = pick(&[
         "",
@@ -50,7 +50,9 @@ fn unmet(answer: &Value) -> Vec<&str> {
 fn each_next_command_passes_and_no_remedy_costs_a_requirement() {
     let (shell, rng, mut failed) = (Shell::new(), &mut ChaCha8Rng::seed_from_u64(1), 0);
     let mut problems = Vec::new();
-    for system in (0..SYSTEMS.len()).flat_map(|system| std::iter::repeat_n(system, rounds())) {
+    for system in
+        (0..MODELLED_SYSTEMS.len()).flat_map(|system| std::iter::repeat_n(system, rounds()))
+    {
         let [cluster, wishes] = question(system, rng);
         let call = format!("explain {cluster} {wishes}");
         let answer = pasted(&shell, &call);
@@ -92,7 +94,7 @@ fn each_next_command_passes_and_no_remedy_costs_a_requirement() {
         }
     }
     assert!(problems.is_empty(), "{}", problems.join("\n"));
-    assert!(2 * failed > SYSTEMS.len() * rounds() / 2, "{failed}");
+    assert!(2 * failed > MODELLED_SYSTEMS.len() * rounds() / 2, "{failed}");
 }
 
 #[test]
@@ -203,7 +205,7 @@ impl Described {
 #[test]
 fn each_fix_of_a_repository_removes_its_error_and_adds_none() {
     let (shell, rng, mut applied) = (Shell::new(), &mut ChaCha8Rng::seed_from_u64(3), 0);
-    for system in SYSTEMS.iter().flat_map(|system| std::iter::repeat_n(system, rounds())) {
+    for system in MODELLED_SYSTEMS.iter().flat_map(|system| std::iter::repeat_n(system, rounds())) {
         let nodes = rng.random_range(2..=4);
         let factor = if rng.random() { nodes } else { rng.random_range(1..=nodes) };
         let start = Described { nodes, factor, settings: [].into() };
@@ -224,5 +226,5 @@ fn each_fix_of_a_repository_removes_its_error_and_adds_none() {
             applied += 1;
         }
     }
-    assert!(4 * applied > SYSTEMS.len() * rounds(), "{applied}");
+    assert!(4 * applied > MODELLED_SYSTEMS.len() * rounds(), "{applied}");
 }

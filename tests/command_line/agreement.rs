@@ -133,7 +133,7 @@ fn on_transactions_at_each_level() {
         shell.write("history.jsonl", text);
         for level in Isolation::ALL {
             let level = level.to_string().replace(' ', "-");
-            shell.quorate(&format!("check history.jsonl --condition {level}")).ends(code);
+            shell.quorate(&format!("check history.jsonl --consistency {level}")).ends(code);
         }
     }
 }
@@ -217,7 +217,7 @@ mod slow {
             for command in [
                 "run --seed 1",
                 "torture --runs 4",
-                "compare --rounds 2 --conditions healthy,partitioned",
+                "compare --rounds 2 --nemesis healthy,partitioned",
             ] {
                 shell.quorate(&format!("{command} w.toml --ops {ops}")).ends(code);
             }
@@ -235,7 +235,7 @@ mod slow {
                  workload = \"txn-list-append\"\npromise = \"serializable\"\n\n[[nemesis]]\nfault = \"slow-links\"\n"
             ),
         );
-        let result = shell.quorate("torture w.toml --runs 1 --run-time 3s --json").json();
+        let result = shell.quorate("torture w.toml --runs 1 --duration 3s --json").json();
         assert_ne!(result["headline"]["mark"], "violated", "{result:#}");
         assert_eq!(result["trials"], 1);
     }

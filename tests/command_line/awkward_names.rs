@@ -141,8 +141,7 @@ fn a_comparison_has_no_formula_unless_it_is_raw() {
     let centres =
         format!("data_centres = {{ {} = [\"a\", \"b\"], \"'\\\"\" = [\"c\"] }}", json!(NAME));
     shell.write("w.toml", format!("[cluster]\nprotocol = \"lww\"\n{centres}\n"));
-    let arguments =
-        "compare w.toml --ops 100 --rounds 2 --conditions healthy --csv t.csv --svg t.svg";
+    let arguments = "compare w.toml --ops 100 --rounds 2 --nemesis healthy --csv t.csv --svg t.svg";
     for (more, zone) in [
         (
             &[][..],
@@ -186,7 +185,7 @@ mod slow {
         for place in ["--store", "--archive"] {
             let shell = shell();
             let arguments =
-                "torture w.toml --runs 2 --ops 300 --seed-from 1 --markdown m.md --junit j.xml";
+                "torture w.toml --runs 2 --ops 300 --seed 1 --markdown m.md --junit j.xml";
             let called = quorate(&shell, arguments, &[&format!("{place}={FOLDER}")]).ends(1);
             let printed = paste_all(&shell, &called.out);
             assert!(printed.contains(&1) || place == "--store", "{}", called.out);

@@ -88,7 +88,7 @@ fn compare_reports_each_zone_separately() {
     let shell = Shell::new();
     shell.write("rtt.csv", "from,to,rtt_ms\nhere,here,1\nhere,there,60\nthere,there,1\n");
     let call = "compare --protocol lww --n 3 --r 2 --w 2 --latencies rtt.csv --rounds 2 --ops 300 \
-                --conditions healthy";
+                --nemesis healthy";
     let called = shell.quorate(&format!("{call} --csv c.csv")).ends(0);
     for (zone, from, to) in [("here", 1.0, 5.0), ("there", 60.0, 65.0)] {
         let row = called.out.lines().find(|line| line.contains(&format!(", {zone} ")));
@@ -116,7 +116,7 @@ mod slow {
     fn shards_run_the_same_trials_as_one_machine() {
         let shell = Shell::new();
         let call = |more: &str| {
-            let common = "torture --runs 10 --ops 60 --quiet --seed-from 0x3";
+            let common = "torture --runs 10 --ops 60 --quiet --seed 0x3";
             shell.quorate(&format!("{common} {more}")).ends(0)
         };
         call("--store whole");
@@ -259,20 +259,20 @@ mod slow {
         let html = fs::read_to_string(shell.path("c.html")).expect("it is written");
         assert_eq!(html.matches("class=\"heat\"").count(), 15);
         assert!(!html.contains("http") && !html.contains("<script"));
-        let json = shell.quorate(&format!("{call} --conditions healthy --json")).ends(0).json();
+        let json = shell.quorate(&format!("{call} --nemesis healthy --json")).ends(0).json();
         let cells = json["cells"].as_array().expect("cells");
         assert_eq!(cells.len(), 9);
         assert!(cells.iter().any(|cell| cell["on_pareto_front"] == true));
-        let like = "compare --like cassandra --rf 3 --read ONE --write QUORUM --conditions healthy";
+        let like = "compare --like cassandra --rf 3 --read ONE --write QUORUM --nemesis healthy";
         shell.quorate(&format!("{like} --rounds 3 --ops 100 --quiet")).ends(0);
         shell.quorate("compare --r 4 --n 3").ends(254);
-        shell.quorate("compare --conditions stormy").ends(254);
+        shell.quorate("compare --nemesis stormy").ends(254);
     }
 
     #[test]
     fn torture_quotes_the_detection_rate_of_a_calibration() {
         let shell = Shell::new();
-        let common = "--ops 200 --seed-from 1";
+        let common = "--ops 200 --seed 1";
         let mutants = "--mutants no-write-back,write-quorum-off-by-one --runs 10 --max-runs 200";
         let workload = super::super::project("workloads/first-steps/majority-abd.toml");
         let call = format!("calibrate {workload} {mutants} {common} --save c.json --json");

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
@@ -75,7 +75,7 @@ fn no_answer_is_beaten_and_both_commands_agree_whatever_the_seed() {
     let count = if std::env::var_os("QUORATE_SAMPLE").is_some() { 3 } else { 200 };
     let (mut asked, mut recommended, mut ties, mut faults) = (0, 0, 0, Vec::new());
     while asked < count {
-        let system = SYSTEMS.choose(&mut rng).unwrap().name;
+        let system = MODELLED_SYSTEMS.choose(&mut rng).unwrap().name;
         let replicas = *[3, 4, 5, 6, 7].choose(&mut rng).unwrap();
         let reads = [0.1, 0.5, 0.9].choose(&mut rng).unwrap();
         let required = REQUIREMENTS.choose(&mut rng).unwrap();

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::Shell;
 use super::interrupted::{finish, signal};
 
-const SHORT: &str = "--conditions healthy --rounds 3 --ops 400";
+const SHORT: &str = "--nemesis healthy --rounds 3 --ops 400";
 
 fn cells(shell: &Shell, options: &str) -> Vec<Value> {
     let called = shell.quorate(&format!("compare {options} --save saved.json --quiet"));
@@ -38,9 +38,8 @@ fn millis(time: &Value) -> f64 {
 fn a_row_does_not_depend_on_the_others() {
     let shell = Shell::new();
     let row = |others: &str| {
-        let options = format!(
-            "--protocol {others} --conditions one-slow-node,node-down --rounds 2 --ops 300"
-        );
+        let options =
+            format!("--protocol {others} --nemesis one-slow-node,node-down --rounds 2 --ops 300");
         let own = cells(&shell, &options)
             .into_iter()
             .filter(|cell| cell["name"] == "lww with N = 3, R = 1, W = 1");
@@ -54,7 +53,7 @@ fn a_row_does_not_depend_on_the_others() {
 #[test]
 fn overload_is_flagged_and_shows_in_the_latencies() {
     let shell = Shell::new();
-    let options = "compare --protocol lww --conditions healthy --rounds 2 --ops 1000 --clients 10";
+    let options = "compare --protocol lww --nemesis healthy --rounds 2 --ops 1000 --clients 10";
     let called = shell.quorate(&format!("{options} --rate 100k --save over.json")).ends(0);
     assert!(called.out.contains("could not keep up: "), "{}", called.out);
     let cell = &shell.json("over.json")["cells"][0];
@@ -99,7 +98,7 @@ fn presets_set_the_mix_and_skew_raises_staleness() {
 #[test]
 fn a_setting_that_needs_the_node_that_is_down_is_unavailable() {
     let shell = Shell::new();
-    let call = "compare --like cassandra --write QUORUM,ALL --conditions healthy,node-down --rounds 1 --ops 200";
+    let call = "compare --like cassandra --write QUORUM,ALL --nemesis healthy,node-down --rounds 1 --ops 200";
     let called = shell.quorate(&format!("{call} --save saved.json")).ends(0);
     let json = shell.json("saved.json");
     let verdicts: Vec<&Value> = (0..4).map(|place| &json["cells"][place]["verdict"]).collect();
@@ -141,7 +140,7 @@ fn only_a_significant_regression_fails() {
 fn noise_is_neither_a_pass_nor_a_tie() {
     let shell = Shell::new();
     // Near saturation, two rounds differ a lot.
-    let call = "compare --conditions healthy --ops 400 --rounds 2 --service-time 1200us";
+    let call = "compare --nemesis healthy --ops 400 --rounds 2 --service-time 1200us";
     let saved = shell.quorate(&format!("{call} --protocol lww --save base.json")).ends(0).out;
     assert!(saved.replace("\n            ", "").contains("may not pass"), "{saved}");
     let gated = format!("{call} --protocol lww --baseline base.json --seed 9 --json");
@@ -154,7 +153,7 @@ fn noise_is_neither_a_pass_nor_a_tie() {
 #[test]
 fn a_baseline_of_the_last_release_still_gates() {
     let shell = Shell::new();
-    let stored = fs::read(super::project("tests/compat/6f2761d/stored/baseline.json"));
+    let stored = fs::read(super::project("tests/stored/6f2761d/stored/baseline.json"));
     shell.write("old.json", stored.expect("it is there"));
     let call = "compare --protocol lww --n 3 --r 1,2 --w 2 --ops 50 --rounds 2 --baseline old.json";
     let figures = shell.quorate(&format!("{call} --json")).json()["gate"]["figures"].clone();
@@ -239,8 +238,8 @@ fn a_running_cluster_is_not_loaded_unasked() {
     let call = "compare --connect postgresql://127.0.0.1:1 --set synchronous_commit=on,off";
     for (options, expected) in [
         ("--sweep", "expected a limit"),
-        ("--conditions node-down", "needs commands"),
-        ("--conditions one-slow-node", "cannot be slowed"),
+        ("--nemesis node-down", "needs commands"),
+        ("--nemesis one-slow-node", "cannot be slowed"),
         ("--read nearest", "expected one of primary, any"),
         ("--rate 5..1", "a lower rate and a higher one"),
         ("--max-latency 5ms --percentile 0.99", "expected 50 to 100"),
@@ -272,7 +271,7 @@ mod slow {
     fn any_setting_takes_a_list_and_nothing_is_added() {
         let shell = Shell::new();
         let rows = |options: &str| {
-            cells(&shell, &format!("{options} --conditions healthy --rounds 1 --ops 50"))
+            cells(&shell, &format!("{options} --nemesis healthy --rounds 1 --ops 50"))
         };
         let levels = rows("--like cassandra --read one,QUORUM --write ONE,ALL");
         assert_eq!(names(&levels), ["ONE/ONE", "ONE/ALL", "QUORUM/ONE", "QUORUM/ALL"]);
@@ -324,7 +323,7 @@ mod slow {
     #[test]
     fn a_slow_tail_never_passes_however_few_operations_show_it() {
         let shell = Shell::new();
-        let call = "compare --like etcd --ops 300 --rounds 4 --conditions healthy --rate 300 --latencies rtt.csv";
+        let call = "compare --like etcd --ops 300 --rounds 4 --nemesis healthy --rate 300 --latencies rtt.csv";
         shell.write("rtt.csv", "rtt_ms\n2\n");
         shell.quorate(&format!("{call} --save base.json --quiet")).ends(0);
         for usual in [19, 79, 149] {
@@ -342,7 +341,7 @@ mod slow {
             "--max-stale 0",
             "--max-stale 0.001% --keys 1k",
             "--max-stale 5% --ycsb c",
-            "--max-stale 5% --conditions node-down",
+            "--max-stale 5% --nemesis node-down",
         ] {
             let json = shell.quorate(&format!("{call} {more} --json")).json();
             assert_eq!(
@@ -394,7 +393,7 @@ mod slow {
     #[test]
     fn a_run_without_successful_writes_neither_replaces_a_baseline_nor_serves_as_one() {
         let shell = Shell::new();
-        let call = "compare --like cassandra --read ONE,QUORUM --conditions healthy --rounds 3";
+        let call = "compare --like cassandra --read ONE,QUORUM --nemesis healthy --rounds 3";
         shell.quorate(&format!("{call} --save base.json")).ends(0);
         let good = shell.json("base.json");
         for starved in ["--service-time 2ms", "--ops 3"] {

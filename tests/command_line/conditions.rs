@@ -1,4 +1,4 @@
-//! `quorate check --condition`: consistency models weaker than linearizability.
+//! `quorate check --consistency`: consistency models weaker than linearizability.
 
 use expect_test::{Expect, expect};
 use serde_json::json;
@@ -10,7 +10,7 @@ use super::{Shell, project};
 fn condition_all_lists_every_consistency_model() {
     let shell = Shell::new();
     shell.write("stale.edn", STALE);
-    let called = shell.quorate("check stale.edn --initial 0 --condition all").ends(1);
+    let called = shell.quorate("check stale.edn --initial 0 --consistency all").ends(1);
     let at = called.out.find("\nconsistency models, ").expect("there is a hierarchy");
     let table = called.out[at + 1..].split("\n\n").next();
     expect![[r#"
@@ -29,7 +29,7 @@ fn condition_all_lists_every_consistency_model() {
           writes follow reads  holds
           convergence          undecided: only one process read after the last write"#]]
     .assert_eq(table.unwrap_or_default());
-    let json = shell.quorate("check stale.edn --initial 0 --condition all --json").ends(1).json();
+    let json = shell.quorate("check stale.edn --initial 0 --consistency all --json").ends(1).json();
     assert_eq!(json[0]["conditions"][4]["condition"], "sequential");
     assert_eq!(json[0]["conditions"][4]["verdict"], "valid");
 }
@@ -64,7 +64,7 @@ fn causes(known: usize, keys: usize) -> String {
 fn check_causes(condition: &str, code: i32, expected: &Expect) {
     let shell = Shell::new();
     shell.write("causes.jsonl", causes(1, 3));
-    let called = shell.quorate(&format!("check causes.jsonl --condition {condition}")).ends(code);
+    let called = shell.quorate(&format!("check causes.jsonl --consistency {condition}")).ends(code);
     expected.assert_eq(&called.out);
 }
 
@@ -124,7 +124,7 @@ fn a_single_condition_determines_the_result() {
 fn only_the_first_violated_keys_are_explained() {
     let shell = Shell::new();
     shell.write("causes.jsonl", causes(15, 20));
-    let out = shell.quorate("check causes.jsonl --condition causal").ends(1).out;
+    let out = shell.quorate("check causes.jsonl --consistency causal").ends(1).out;
     assert!(out.contains("causes.jsonl: invalid: causal is violated on 15 of 20 keys ("), "{out}");
     assert_eq!(out.matches("not causal on key").count(), 3);
     let rest = out.split("\nAlso violated on: ").nth(1).expect("there are more");
@@ -135,7 +135,7 @@ fn only_the_first_violated_keys_are_explained() {
 fn a_single_condition_as_json() {
     let shell = Shell::new();
     shell.write("causes.jsonl", causes(1, 3));
-    let called = shell.quorate("check causes.jsonl --condition weakly-causal --json").ends(1);
+    let called = shell.quorate("check causes.jsonl --consistency weakly-causal --json").ends(1);
     let json = &called.json()[0];
     assert_eq!(
         (&json["condition"], &json["verdict"]),
@@ -155,7 +155,7 @@ fn weaker_conditions_apply_only_to_registers() {
                 {\"process\":0,\"type\":\"ok\",\"f\":\"acquire\",\"value\":null}\n";
     shell.write("lock.jsonl", lock);
     shell.quorate("check lock.jsonl").ends(0);
-    let called = shell.quorate("check lock.jsonl --condition sequential").ends(2);
+    let called = shell.quorate("check lock.jsonl --consistency sequential").ends(2);
     expect![[r#"
         ? Inconclusive: the object is not a register
 
@@ -173,7 +173,7 @@ fn weaker_conditions_have_no_certificate() {
     let shell = Shell::new();
     shell.write("stale.edn", STALE);
     let called =
-        shell.quorate("check stale.edn --condition safe --certificate proof.json").ends(254);
+        shell.quorate("check stale.edn --consistency safe --certificate proof.json").ends(254);
     assert_eq!(
         called.err,
         "quorate: --certificate is available only for linearizability and isolation levels\n"
@@ -187,7 +187,7 @@ fn help_lists_every_condition() {
     for condition in ["linearizable", "weakly-regular", "pram", "monotonic-reads", "all"] {
         assert!(help.contains(&format!("- {condition}:")), "{help}");
     }
-    let called = Shell::new().quorate("check x --condition atomic").ends(254);
+    let called = Shell::new().quorate("check x --consistency atomic").ends(254);
     assert!(called.err.contains("read-your-writes"), "{}", called.err);
 }
 
@@ -195,7 +195,7 @@ fn help_lists_every_condition() {
 fn staleness_is_reported_in_versions_and_in_time() {
     let shell = Shell::new();
     let history = project("histories/register/not-linearizable/stale-read.jsonl");
-    let out = shell.quorate(&format!("check {history} --condition all")).ends(1).out;
+    let out = shell.quorate(&format!("check {history} --consistency all")).ends(1).out;
     let at = out.find("\nstaleness\n").expect("there are figures");
     expect![[r#"
         staleness
@@ -217,7 +217,7 @@ fn staleness_is_reported_in_versions_and_in_time() {
         result       ✗ Not linearizable: new-old-inversion, stale-read on 2 of 2 keys
     "#]]
     .assert_eq(&out[at + 1..]);
-    let json = shell.quorate(&format!("check {history} --condition all --json")).ends(1).json();
+    let json = shell.quorate(&format!("check {history} --consistency all --json")).ends(1).json();
     let staleness = &json[0]["staleness"];
     assert_eq!(staleness["k_atomicity"], json!({ "least": 3, "most": 3 }));
     let bucket = &staleness["t_visibility"][2];

@@ -1,6 +1,6 @@
 //! `explain` for the cluster that a user has: its nodes, its own files, the operator's questions, and the gate.
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use serde_json::{Value, json};
 
 use super::{Shell, project};
@@ -301,8 +301,7 @@ mod slow {
             let called = shell.quorate(&format!("{command} --from d.toml")).ends(0);
             assert!(called.err.contains("without the other nodes"), "{command}: {}", called.err);
         }
-        let called =
-            shell.quorate("compare --from d.toml --rounds 1 --conditions healthy --ops 200");
+        let called = shell.quorate("compare --from d.toml --rounds 1 --nemesis healthy --ops 200");
         assert!(called.out.contains("A full repair ends"), "{called:#?}");
     }
 
@@ -353,7 +352,7 @@ mod slow {
     fn text_and_json_agree_for_the_defaults() {
         let shell = Shell::new();
         assert!(
-            SYSTEMS
+            MODELLED_SYSTEMS
                 .iter()
                 .all(|system| text_and_json_agree(&shell, &format!("{} --rf 2", system.name)))
         );
@@ -366,7 +365,7 @@ mod slow {
     #[test]
     fn text_and_json_agree_for_every_setting() {
         let shell = Shell::new();
-        for (system, (rf, n)) in SYSTEMS.iter().flat_map(|system| {
+        for (system, (rf, n)) in MODELLED_SYSTEMS.iter().flat_map(|system| {
             [("1", 1), ("3", 3), ("4", 4), ("a=3,b=2", 5)].map(|rf| (system, rf))
         }) {
             let values = system.settings.iter().flat_map(|setting| {

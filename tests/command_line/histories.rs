@@ -266,7 +266,7 @@ fn a_history_that_cannot_show_a_violation_is_unknown() {
         tested       1 operation succeeded, 0 failed, and 0 ended without an outcome.
     "#]]
     .assert_eq(&called.out);
-    let called = shell.quorate("check writes.jsonl --condition causal").ends(2);
+    let called = shell.quorate("check writes.jsonl --consistency causal").ends(2);
     assert!(called.out.contains("\nwrites.jsonl: unknown (1 operation"), "{}", called.out);
     let json = shell.quorate("check writes.jsonl --json").ends(2).json();
     assert_eq!(json[0]["verdict"], "unknown");
@@ -303,7 +303,7 @@ fn stream_gives_the_same_result_as_a_normal_check() {
     shell.write("stale.edn", STALE);
     let error =
         |arguments: &str| shell.quorate(&format!("check stale.edn {arguments}")).ends(254).err;
-    assert!(error("--stream --condition all").contains("--stream checks linearizability"));
+    assert!(error("--stream --consistency all").contains("--stream checks linearizability"));
     assert!(error("--stream --model mutex").contains("--stream checks registers"));
     assert!(error("--stream --certificate proof.json").contains("cannot be used with"));
 }

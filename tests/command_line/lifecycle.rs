@@ -276,24 +276,6 @@ fn a_write_on_two_nodes_is_never_lost_with_one_disk_whatever_the_reads_reach() {
     }
 }
 
-#[test]
-fn a_campaign_of_an_earlier_release_continues_with_its_model() {
-    for levels in ["", "--read ONE", "--read SERIAL", "--read ONE --write ANY"] {
-        let (shell, command) = (
-            Shell::new(),
-            format!(
-                "torture cassandra {levels} --expect promise --ops 200 --store old --json --runs"
-            ),
-        );
-        shell.command(&format!("{command} 1")).env("QUORATE_COMPAT", "a3ca010").output().unwrap();
-        let rows =
-            || std::fs::read_to_string(shell.path("old/rows.jsonl")).unwrap().lines().count();
-        assert_eq!(rows(), 1);
-        let called = shell.quorate(&format!("{command} 2"));
-        assert_eq!(rows(), 2, "{called:#?}");
-    }
-}
-
 mod slow {
     use super::*;
 

@@ -110,7 +110,7 @@ fn a_check_that_could_not_find_a_violation_is_inconclusive() {
     shell.write("both.jsonl", format!("{write}{read}"));
     shell.write("failed.jsonl", format!("{write}{}", read.replace("\"ok\"", "\"fail\"")));
     let expected = "? Inconclusive: nothing was read after it was written";
-    for options in ["", " --stream", " --condition causal"] {
+    for options in ["", " --stream", " --consistency causal"] {
         let called = shell.quorate(&format!("check write.jsonl{options}")).ends(2);
         assert_eq!(first_line(&called), expected, "{options}");
         shell.quorate(&format!("check failed.jsonl{options}")).ends(2);
@@ -159,7 +159,7 @@ mod slow {
         let keys =
             [(HARD, true), (EASY, false), (HARD - 4, true), (6, true), (7, false), (HARD, false)];
         shell.write("h.jsonl", appends::history(3, &keys));
-        for options in ["--budget 100k", "--budget 100k --condition all", "--budget 100k,1MiB"] {
+        for options in ["--budget 100k", "--budget 100k --consistency all", "--budget 100k,1MiB"] {
             let call = format!("check h.jsonl --json {options}");
             let with = |threads: &str| {
                 let mut command = shell.command(&call);

@@ -28,7 +28,6 @@ mod data_centres;
 mod deployments;
 mod durability;
 #[cfg(unix)]
-mod earlier_behaviour;
 #[cfg(unix)]
 mod examples;
 mod explain;
@@ -114,6 +113,9 @@ mod views;
 mod widths;
 mod workloads;
 mod worse_nights;
+
+// Links the drivers.
+use quorate as _;
 
 use shell::{Called, Shell, project};
 

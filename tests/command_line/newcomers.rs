@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::process::{Command, Stdio};
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use serde_json::Value;
 
 use super::{Shell, project};
@@ -106,7 +106,7 @@ mod slow {
     #[test]
     fn the_workload_of_init_means_the_same_as_its_options_for_every_database() {
         let shell = Shell::new();
-        for system in SYSTEMS {
+        for system in MODELLED_SYSTEMS {
             let changed = system
                 .settings
                 .iter()
@@ -252,7 +252,7 @@ mod slow {
     #[test]
     fn the_usual_results_fit_a_screen() {
         let shell = Shell::new();
-        for system in SYSTEMS {
+        for system in MODELLED_SYSTEMS {
             for call in ["explain", "run --ops 1000 --seed 1 --expect promise --like"] {
                 let text = shell.short(&format!("{call} {}", system.name)).out;
                 assert!((5..=50).contains(&text.lines().count()), "{call} {}: {text}", system.name);

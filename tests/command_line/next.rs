@@ -1,6 +1,6 @@
 //! Bad answers end with a command. These tests paste it, and check that it does what its line promises.
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 
 use super::Shell;
 use super::shell::Called;
@@ -33,9 +33,11 @@ pub(crate) fn pasted(shell: &Shell, arguments: &str) -> Called {
 pub(crate) fn clusters() -> Vec<String> {
     let mut all = Vec::new();
     // Every commit tries a sample.
-    for system in
-        SYSTEMS.iter().step_by(if std::env::var_os("QUORATE_SAMPLE").is_some() { 7 } else { 1 })
-    {
+    for system in MODELLED_SYSTEMS.iter().step_by(if std::env::var_os("QUORATE_SAMPLE").is_some() {
+        7
+    } else {
+        1
+    }) {
         let levels = system.settings.iter().filter(|it| ["read", "write"].contains(&it.option));
         let weak = levels.filter_map(|it| {
             Some(format!(

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::interrupted::{finish, signal};
 use super::{Called, Shell};
 
-const CAMPAIGN: &str = "torture --ops 60 --seed-from 5";
+const CAMPAIGN: &str = "torture --ops 60 --seed 5";
 
 fn first_line(called: &Called) -> &str {
     called.out.lines().next().unwrap_or_default()

@@ -82,10 +82,7 @@ mod slow {
         };
         // These quorums need no fault to fail, whatever faults their runs had.
         assert_eq!(campaign("--runs 12 --store one"), ["a-b.stale-read"]);
-        assert_eq!(
-            campaign("--runs 24 --shard 2/2 --seed-from 500 --store two"),
-            ["a-b.stale-read"]
-        );
+        assert_eq!(campaign("--runs 24 --shard 2/2 --seed 500 --store two"), ["a-b.stale-read"]);
         assert_eq!(
             campaign("--runs 12 --r 2 --w 2 --nemesis wipe --store three"),
             ["a-b.stale-read.after-wipe"]
@@ -99,7 +96,7 @@ mod slow {
         let mut found = std::collections::BTreeSet::new();
         for seed in 1..=8 {
             let call = format!(
-                "torture w.toml v.toml --runs 2 --ops 300 --seed-from {seed}000 --store s{seed} --json"
+                "torture w.toml v.toml --runs 2 --ops 300 --seed {seed}000 --store s{seed} --json"
             );
             found.extend(ids(&shell.quorate(&call).json()));
         }
@@ -123,7 +120,7 @@ mod slow {
             shell.write("known.toml", format!("[[known]]\nreason = \"a | b\"\n{entry}"));
             let files = "--junit j.xml --markdown m.md --json";
             shell
-                .quorate(&format!("{NIGHT} --runs 4 --seed-from 1 --known known.toml {files}"))
+                .quorate(&format!("{NIGHT} --runs 4 --seed 1 --known known.toml {files}"))
                 .ends(code)
                 .json()
         };
@@ -158,25 +155,24 @@ mod slow {
         // A known finding does not make an incomplete night pass.
         shell
             .quorate(&format!(
-                "{NIGHT} --runs 1000000 --seed-from 1 --time-limit 300ms --known known.toml"
+                "{NIGHT} --runs 1000000 --seed 1 --time-limit 300ms --known known.toml"
             ))
             .ends(2);
         shell.write("w.toml", "[cluster]");
-        shell.quorate(&format!("{NIGHT} --runs 4 --seed-from 1")).ends(0);
+        shell.quorate(&format!("{NIGHT} --runs 4 --seed 1")).ends(0);
         shell.write("w.toml", BUG);
-        let result =
-            shell.quorate(&format!("{NIGHT} --runs 4 --seed-from 1 --json")).ends(1).json();
+        let result = shell.quorate(&format!("{NIGHT} --runs 4 --seed 1 --json")).ends(1).json();
         assert_eq!(with_status(&result, "back-again"), [ID]);
     }
 
     #[test]
     fn the_next_night_reports_what_a_killed_one_found() {
         let shell = with_bug();
-        let (_, rows) = killed(&shell, &format!("{NIGHT} --label old --seed-from 1 --jobs 1"));
+        let (_, rows) = killed(&shell, &format!("{NIGHT} --label old --seed 1 --jobs 1"));
         assert!(rows.contains("new-old-inversion"), "{rows}");
         assert!(shell.quorate("report nights").ends(0).out.contains(ID));
         shell.write("w.toml", "[cluster]");
-        let night = format!("{NIGHT} --runs 4 --seed-from 1 --label new --json");
+        let night = format!("{NIGHT} --runs 4 --seed 1 --label new --json");
         assert_eq!(ids(&shell.quorate(&night).ends(1).json()), [ID]);
         let summary: Value =
             serde_json::from_str(&read(&shell, stores(&shell)[0].join("summary.json")))
@@ -220,7 +216,7 @@ mod slow {
         for shard in 1..=2 {
             shell
                 .quorate(&format!(
-                    "{NIGHT} --runs 6 --seed-from 1 --shard {shard}/2 --store part-{shard}"
+                    "{NIGHT} --runs 6 --seed 1 --shard {shard}/2 --store part-{shard}"
                 ))
                 .ends(1);
         }
@@ -238,7 +234,7 @@ mod slow {
         for shard in 1..=2 {
             shell
                 .quorate(&format!(
-                    "{NIGHT} --runs 8 --seed-from 1 --shard {shard}/2 --store next-{shard}"
+                    "{NIGHT} --runs 8 --seed 1 --shard {shard}/2 --store next-{shard}"
                 ))
                 .ends(0);
         }
@@ -253,7 +249,7 @@ mod slow {
         let night = |limit: &str| {
             shell
                 .quorate(&format!(
-                    "torture w.toml good.toml --ops 200 --runs 6 --seed-from 1 --archive nights {limit}"
+                    "torture w.toml good.toml --ops 200 --runs 6 --seed 1 --archive nights {limit}"
                 ))
                 .ends(1)
         };
@@ -297,7 +293,7 @@ mod slow {
         shell.write("old/about.json", about.to_string());
         shell.quorate("merge old --archive nights").ends(1);
         let result = shell
-            .quorate(&format!("{NIGHT} --runs 2 --seed-from 1 --max-age 90d --json"))
+            .quorate(&format!("{NIGHT} --runs 2 --seed 1 --max-age 90d --json"))
             .ends(1)
             .json();
         assert_eq!(result["findings"][0]["first_seen"], "2020-01-01T00:00:00Z");

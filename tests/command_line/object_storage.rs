@@ -125,8 +125,7 @@ mod slow {
         let merge = |arguments: &str| merge(&shell, storage.port, arguments);
         storage.put("campaigns", b"");
         for part in [1, 2] {
-            let torture =
-                format!("torture --runs 8 --ops 60 --quiet --seed-from 0x3 --store p{part}");
+            let torture = format!("torture --runs 8 --ops 60 --quiet --seed 0x3 --store p{part}");
             shell.quorate(&format!("{torture} --shard {part}/2")).ends(0);
             storage
                 .put_all(&shell.path(&format!("p{part}")), &format!("campaigns/night/part-{part}"));

@@ -170,7 +170,7 @@ mod slow {
             for (command, rest, label) in [
                 ("run", "--ops 100 --seed 1 --store s", "N=3"),
                 ("prove", "--states 300 --save found.toml", "with N = 3"),
-                ("compare", "--ops 60 --rounds 1 --conditions healthy", "N = 3"),
+                ("compare", "--ops 60 --rounds 1 --nemesis healthy", "N = 3"),
             ] {
                 for workload in ["", &file] {
                     let call = format!("{command} {workload} --protocol {protocol} {rest}");

@@ -88,31 +88,22 @@ fn a_baseline_of_an_earlier_release_is_compared_with_the_model_that_it_had() {
         Shell::new(),
         "compare cassandra --read SERIAL --write SERIAL --nemesis healthy --rounds 3 --ops 300",
     );
-    assert!(
-        shell
-            .command(&format!("{command} --save old.json"))
-            .env("QUORATE_COMPAT", "5447476")
-            .output()
-            .unwrap()
-            .status
-            .success()
-    );
+    shell.quorate(&format!("{command} --save old.json")).ends(0);
     let mut old = shell.json("old.json");
-    old["vendor_defaults"] = true.into();
-    shell.write("as-new.json", old.to_string());
-    shell.quorate(&format!("{command} --baseline as-new.json")).ends(1);
     old.as_object_mut().unwrap().remove("vendor_defaults");
     old["version"] = 4.into();
     shell.write("old.json", old.to_string());
-    for _ in 0..2 {
-        assert!(
-            shell
-                .quorate(&format!("{command} --baseline old.json --save old.json"))
-                .ends(0)
-                .err
-                .contains("earlier release")
-        );
-    }
+    let median =
+        |path: &str| shell.json(path)["cells"][0]["all"]["write_ns"]["p50"].as_f64().unwrap();
+    // Against it, Paxos takes fewer round trips, and the new baseline says so in turn.
+    let called = shell.quorate(&format!("{command} --baseline old.json --save next.json")).ends(0);
+    assert!(called.err.contains("earlier release"), "{called:#?}");
+    assert!(median("next.json") < median("old.json"));
+    shell.quorate(&format!("{command} --baseline next.json")).ends(0);
+    let mut next = shell.json("next.json");
+    next["vendor_defaults"] = true.into();
+    shell.write("as-new.json", next.to_string());
+    shell.quorate(&format!("{command} --baseline as-new.json")).ends(1);
 }
 
 #[test]

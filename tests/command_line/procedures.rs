@@ -139,7 +139,8 @@ fn a_run_stores_its_own_steps_and_one_of_an_earlier_release_keeps_its_meaning() 
     let (run, path) = (shell.only_run(), format!("{}/workload.toml", shell.only_run()));
     let stored = std::fs::read_to_string(shell.path(&path)).unwrap();
     assert!(stored.contains("\nrepair all\n") && !stored.contains("nodetool"), "{stored}");
-    shell.write(&path, stored.replace("repair all", "nodetool repair"));
+    shell
+        .write(&path, stored.replace("version = 1\n", "").replace("repair all", "nodetool repair"));
     shell.quorate(&format!("replay {run}")).ends(0);
 }
 

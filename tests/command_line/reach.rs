@@ -40,7 +40,7 @@ fn every_command_names_the_nodes_that_faults_can_reach_before_the_first_one() {
     for command in [
         "run w.toml --quiet",
         "torture w.toml --runs 1 --json",
-        "compare w.toml --conditions node-down",
+        "compare w.toml --nemesis node-down",
     ] {
         let cluster = FakeRedis::start(3, &[]);
         let line = announced(command, &format!("redis://{}", cluster.address(0)));
@@ -81,28 +81,22 @@ fn faults_only_reach_discovered_members_if_the_url_says_so_and_a_dry_run_names_t
 }
 
 #[test]
-fn registers_of_redis_are_strings_for_an_earlier_release_or_a_user_without_hashes() {
+fn registers_of_redis_are_strings_for_a_user_without_hashes() {
     const HASHES: &[&str] = &["HGET", "HSET"];
-    const ALL_BUT_EARLIER: &[&str] = &["HGET", "HSET", "EXISTS"];
-    for (compat, denied, write) in [
-        ("", &[][..], "HSET"),
-        ("", HASHES, "SET"),
-        ("7e51d23", &[], "SET"),
-        ("7e51d23", ALL_BUT_EARLIER, "SET"),
-    ] {
+    for (denied, write) in [(&[][..], "HSET"), (HASHES, "SET")] {
         let (shell, cluster) = (Shell::new(), FakeRedis::start(1, denied));
         shell.write("w.toml", CLIENTS);
         // The keys are far apart, so that only a scan finds all strings.
         let options = "--read any --ops 40 --keys 1M --rate 1k --record-only";
         let call = format!("run w.toml --connect redis://{} {options}", cluster.address(0));
-        let called = shell.quorate_as(compat, &call).ends(0);
+        let called = shell.quorate(&call).ends(0);
         assert!(!called.err.contains("faults can reach"), "it has none: {called:#?}");
         for command in ["SET", "HSET"] {
-            assert_eq!(cluster.has_executed(0, command), command == write, "{compat} {denied:?}");
+            assert_eq!(cluster.has_executed(0, command), command == write, "{denied:?}");
         }
         let history = fs::read_to_string(shell.path(&shell.only_run()).join("history.jsonl"));
         assert!(history.unwrap().matches(r#""type":"ok""#).count() >= 40);
-        assert!(cluster.is_empty(), "{compat} {denied:?}: test data is left");
+        assert!(cluster.is_empty(), "{denied:?}: test data is left");
     }
 }
 

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use quorate::campaign::calibrate::mutated;
-use quorate::campaign::torture::{Search, trial};
-use quorate::protocol::Mutant;
-use quorate::rng::Seed;
-use quorate::workload::{File, Workload};
+use quorate_harness::protocol::Mutant;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::campaigns::calibrate::mutated;
+use quorate_runs::campaigns::torture::{Search, trial};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::{Shell, project};
@@ -44,7 +44,7 @@ fn a_script_that_was_shrunk_from_an_earlier_caspaxos_still_opens() {
         "old.toml",
         format!("about = \"A minimal reproduction of a stale-read.\"\n{script}"),
     );
-    assert!(shell.quorate("run old.toml").ends(0).err.contains("impossible steps are skipped"));
+    shell.quorate("run old.toml").ends(0);
 }
 
 mod slow {
@@ -55,7 +55,7 @@ mod slow {
         let shell = Shell::new();
         shell.write("w.toml", "name = \"a/b c\"\n[cluster]\nmutant = \"ack-before-sync\"");
         shell
-            .quorate("torture w.toml --runs 1 --seed-from 0xfffffffffffffff0 --store night --quiet")
+            .quorate("torture w.toml --runs 1 --seed 0xfffffffffffffff0 --store night --quiet")
             .ends(1);
         let all =
             [files(&shell, "night", ".toml"), files(&shell, "night/findings", ".toml")].concat();
@@ -122,7 +122,7 @@ mod slow {
                 shell.write("w.toml", workload.to_toml());
                 shell
                     .quorate(&format!(
-                        "torture w.toml --runs 1 --ops 300 --seed-from {seed} --store night"
+                        "torture w.toml --runs 1 --ops 300 --seed {seed} --store night"
                     ))
                     .ends(1);
                 let findings = files(&shell, "night/findings", ".toml");

@@ -1,4 +1,4 @@
-//! What earlier releases stored and offered. `tests/compat` has their files; these tests add what its cases cannot say.
+//! What earlier releases stored. `tests/stored` has their files; these tests add what its cases cannot say.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,30 +8,16 @@ use std::process::Command;
 use serde_json::json;
 
 use super::shell::read_json;
-use super::{Called, Shell, project};
+use super::{Shell, project};
 
 const ABD: &str = "workloads/first-steps/majority-abd.toml";
-pub(super) const RELEASES: [&str; 6] =
-    ["dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476", "ccf41c1"];
-
-impl Shell {
-    /// Runs the program with `QUORATE_COMPAT` set to a release, or empty.
-    pub(super) fn quorate_as(&self, release: &str, arguments: &str) -> Called {
-        let output = self
-            .command(arguments)
-            .env("QUORATE_COMPAT", release)
-            .output()
-            .expect("the program starts");
-        let [out, err] = [output.stdout, output.stderr]
-            .map(|text| String::from_utf8(text).expect("it is UTF-8"));
-        Called { code: output.status.code(), out, err }
-    }
-}
+pub(super) const RELEASES: [&str; 7] =
+    ["dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476", "ccf41c1", "ac36769a"];
 
 /// A directory with a copy of all files of a release.
 pub(super) fn of_release(release: &str) -> Shell {
     let shell = Shell::new();
-    let source = project(&format!("tests/compat/{release}/."));
+    let source = project(&format!("tests/stored/{release}/."));
     assert!(
         Command::new("cp")
             .args(["-r", &source])
@@ -64,8 +50,8 @@ fn edit(shell: &Shell, path: &str, from: &str, to: &str) {
 }
 
 #[test]
-fn nothing_that_a_release_stored_or_offered_is_broken() {
-    let mut runner = Command::new(project("tests/compat/run"));
+fn nothing_that_a_release_stored_is_broken() {
+    let mut runner = Command::new(project("tests/stored/run"));
     let output = runner.arg(env!("CARGO_BIN_EXE_quorate")).output().expect("it needs python3");
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && printed.contains("\n0 of "), "{printed}");
@@ -229,33 +215,46 @@ fn an_old_name_means_the_same_as_the_new_one() {
     );
     let shell = Shell::new();
     shell.write("w.toml", "[cluster]\nasks = \"all\"\ncontact = \"quorum\"");
-    assert!(shell.quorate("run w.toml").ends(254).err.contains("also given under its old name"));
+    assert!(shell.quorate("run w.toml").ends(254).err.contains("unknown field `asks`"));
 }
 
 #[test]
-fn the_csv_of_a_comparison_has_the_columns_of_each_release() {
-    let shell = Shell::new();
-    let header = |compat: &str| {
-        let mut compare =
-            shell.command("compare --protocol lww --r 2 --w 2 --ops 20 --rounds 1 --csv t.csv");
-        let output = compare.env("QUORATE_COMPAT", compat).output().unwrap();
-        let text = fs::read_to_string(shell.path("t.csv")).unwrap_or_else(|_| panic!("{output:?}"));
-        let widths: Vec<usize> = text.lines().map(|line| line.split(',').count()).collect();
-        assert!(widths.len() > 1 && widths.iter().all(|width| *width == widths[0]), "{text}");
-        text.lines().next().unwrap().to_owned()
-    };
-    let stored = |release: &str| {
-        let text =
-            fs::read_to_string(project(&format!("tests/compat/{release}/stored/compare.csv")));
-        text.unwrap().lines().next().unwrap().to_owned()
-    };
-    let today = header("");
-    assert!(today.starts_with(&stored("dff405d")), "{today}");
-    assert!(stored("7e51d23").split(',').all(|name| today.split(',').any(|other| other == name)));
-    assert!(today.starts_with(&stored("6f2761d")), "{today}");
-    for release in ["dff405d", "7e51d23"] {
-        assert_eq!(header(release), stored(release));
+fn a_run_of_caspaxos_is_replayed_with_the_proposer_that_made_it() {
+    for release in ["7e51d23", "6f2761d"] {
+        of_release(release).quorate("replay stored/runs/caspaxos").ends(0);
     }
+}
+
+#[test]
+fn a_stored_workload_has_a_version_and_a_newer_one_is_refused() {
+    let shell = Shell::new();
+    shell.quorate("run --ops 5 --record-only --seed 1").ends(0);
+    let path = format!("{}/workload.toml", shell.only_run());
+    edit(&shell, &path, "version = 1\n", "version = 99\n");
+    assert!(shell.quorate(&format!("run {path}")).ends(254).err.contains("a newer version"));
+}
+
+#[test]
+fn an_expectation_changes_neither_the_protocol_nor_the_name_of_an_anomaly() {
+    let shell = Shell::new();
+    let guarantee = |expect: &str| {
+        shell.write("w.toml", format!("{expect}\n[cluster]\nnodes = 5\nr = 4\nw = 2\n"));
+        shell.quorate("explain w.toml").out.lines().next().map(str::to_owned)
+    };
+    for expect in ["violation", "stale-read", "lost-write"] {
+        assert_eq!(guarantee(&format!("expect = '{expect}'")), guarantee(""));
+    }
+    let campaign = "torture etcd --read serializable --runs 4 --ops 200 --seed 1";
+    shell.quorate(&format!("{campaign} --expect stale-read --store stale")).ends(0);
+    shell.quorate(&format!("{campaign} --expect lost-write --store lost")).ends(1);
+}
+
+#[test]
+fn caspaxos_is_linearizable_without_batching() {
+    let shell = Shell::new();
+    let text = fs::read_to_string(project("workloads/protocols/caspaxos.toml")).unwrap();
+    shell.write("w.toml", text.replacen("[cluster]", "[cluster]\nbatching = false", 1));
+    shell.quorate("torture w.toml --runs 6 --ops 300").ends(0);
 }
 
 #[test]
@@ -265,7 +264,7 @@ fn a_run_records_the_build_that_made_it() {
     let info = shell.json(&format!("{}/run.json", shell.only_run()));
     let [version, commit] = ["quorate", "commit"].map(|name| info[name].as_str().unwrap());
     assert_eq!(shell.quorate("--version").out, format!("quorate {version} ({commit})\n"));
-    assert_eq!(info["simulator"], quorate::world::sim::REVISION);
+    assert_eq!(info["simulator"], quorate_harness::simulator::REVISION);
 }
 
 mod slow {

@@ -28,10 +28,11 @@ fn messages(shell: &Shell, seed: u64) -> Vec<Delivered> {
         &std::fs::read_to_string(&path).expect("the run and its story have this form"),
     )
     .expect("the run and its story have this form")
-    .to_simulated_spec()
+    .resolve()
     .expect("the run and its story have this form");
-    let (_, recording) = simulate_recording(&workload, quorate::rng::Seed(seed), &mut |_| true)
-        .expect("the run and its story have this form");
+    let (_, recording) =
+        simulate_recording(&workload, quorate_harness::support::rng::Seed(seed), &mut |_| true)
+            .expect("the run and its story have this form");
     let delivered = recording.moments.iter().filter_map(|moment| {
         let Step::Deliver(envelope) = &moment.step else { return None };
         let of_protocol = json!(envelope.message);

@@ -2,7 +2,7 @@
 
 use std::env;
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -90,7 +90,7 @@ mod slow {
         let shapes = if env::var_os("QUORATE_SAMPLE").is_some() { 1 } else { SHAPES.len() };
         let mut failures = Vec::new();
         let mut shrunk = 0;
-        for (first, system) in SYSTEMS.iter().enumerate() {
+        for (first, system) in MODELLED_SYSTEMS.iter().enumerate() {
             for (shape, replicas) in SHAPES.iter().cycle().skip(first).take(shapes) {
                 let mut cluster = format!("{} {shape}", system.name);
                 for setting in system.settings.sample(&mut rng, 2) {

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use quorate::export::OperationsTable;
 use quorate_checker::{
     Budget, Datum, Event, EventKind, HistoryOptions, LoadedHistory, Process, Reader,
 };
+use quorate_output::export::OperationsTable;
 
 use super::Shell;
 

@@ -19,17 +19,17 @@ fn a_single_isolation_level_determines_the_result() {
     let shell = Shell::new();
     shell.write("skew.jsonl", SKEW);
     for level in ["snapshot-isolation", "causal", "read-atomic", "cursor-stability"] {
-        let called = shell.quorate(&format!("check skew.jsonl --condition {level}")).ends(0);
+        let called = shell.quorate(&format!("check skew.jsonl --consistency {level}")).ends(0);
         let level = level.replace('-', " ");
         assert!(called.out.contains(&format!("valid: {level} holds")), "{}", called.out);
     }
-    let called = shell.quorate("check skew.jsonl --condition repeatable-read").ends(1);
+    let called = shell.quorate("check skew.jsonl --consistency repeatable-read").ends(1);
     assert!(called.out.contains("invalid: repeatable read is violated"), "{}", called.out);
     assert!(called.out.contains("G2-item: transactions missed"), "{}", called.out);
     let register = project("histories/register/linearizable/abd-majority.jsonl");
-    let called = shell.quorate(&format!("check {register} --condition serializable")).ends(254);
+    let called = shell.quorate(&format!("check {register} --consistency serializable")).ends(254);
     assert!(called.err.contains("serializable applies to transactions"));
-    let called = shell.quorate("check skew.jsonl --condition pram").ends(2);
+    let called = shell.quorate("check skew.jsonl --consistency pram").ends(2);
     assert!(called.out.contains("the object is not a register"), "{}", called.out);
 }
 
@@ -37,12 +37,12 @@ fn a_single_isolation_level_determines_the_result() {
 fn every_isolation_level_is_decided_with_a_certificate() {
     let shell = Shell::new();
     shell.write("skew.jsonl", SKEW);
-    let all = shell.quorate("check skew.jsonl --condition all").ends(1).out;
+    let all = shell.quorate("check skew.jsonl --consistency all").ends(1).out;
     assert!(!all.contains("undecided"), "{all}");
     assert!(all.contains("snapshot isolation                  holds"), "{all}");
     assert!(all.contains("serializable                        violated: G2-item"), "{all}");
     for (level, code) in [("serializable", 1), ("snapshot-isolation", 0), ("read-committed", 0)] {
-        let check = format!("check skew.jsonl --condition {level} --certificate {level}.json");
+        let check = format!("check skew.jsonl --consistency {level} --certificate {level}.json");
         shell.quorate(&check).ends(code);
         shell.quorate(&format!("verify skew.jsonl {level}.json")).ends(0);
     }
@@ -94,7 +94,7 @@ fn allow_internal_anomalies_accepts_hidden_own_writes() {
 {"process":1,"type":"ok","f":"txn","value":[["r",9,[1]]]}
 "#;
     shell.write("hidden.jsonl", hidden);
-    shell.quorate("check hidden.jsonl --condition snapshot-isolation").ends(1);
+    shell.quorate("check hidden.jsonl --consistency snapshot-isolation").ends(1);
     shell.quorate("check hidden.jsonl --allow-internal-anomalies --certificate proof.json").ends(0);
     shell.quorate("verify hidden.jsonl proof.json").ends(0);
 }
@@ -106,7 +106,7 @@ fn a_certificate_names_the_field_with_the_version_order() {
 {"process":1,"type":"ok","value":[["r",1,5],["w",1,6]],"ts":1}
 "#;
     shell.write("reversed.jsonl", reversed);
-    let check = "check reversed.jsonl --condition strong-session-read-committed";
+    let check = "check reversed.jsonl --consistency strong-session-read-committed";
     shell.quorate(check).ends(0);
     shell.quorate(&format!("{check} --version-order ts --certificate proof.json")).ends(1);
     assert_eq!(shell.json("proof.json")["reading"]["version_order"], "ts");

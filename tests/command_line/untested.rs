@@ -38,10 +38,10 @@ const CAUSALITY_ACROSS_KEYS: [&str; 8] = [
 #[test]
 fn models_that_order_operations_across_keys_are_inconclusive_for_several_keys() {
     for condition in ["sequential", "causal", "pram", "writes-follow-reads"] {
-        let arguments = format!("--condition {condition}");
+        let arguments = format!("--consistency {condition}");
         checks(&CAUSALITY_ACROSS_KEYS, &arguments, 2, "? Inconclusive: ");
     }
-    checks(&CAUSALITY_ACROSS_KEYS, "--condition read-your-writes", 2, "? Inconclusive: ");
+    checks(&CAUSALITY_ACROSS_KEYS, "--consistency read-your-writes", 2, "? Inconclusive: ");
     checks(&CAUSALITY_ACROSS_KEYS, "", 1, "✗ Not linearizable");
 }
 
@@ -50,13 +50,18 @@ fn a_model_holds_only_if_some_operation_could_have_violated_it() {
     let unrelated =
         ["0 invoke write - 1", "0 ok write - 1", "1 invoke read - null", "1 ok read - null"];
     for condition in ["read-your-writes", "monotonic-reads", "monotonic-writes"] {
-        checks(&unrelated, &format!("--condition {condition}"), 2, "? Inconclusive: no operation");
+        checks(
+            &unrelated,
+            &format!("--consistency {condition}"),
+            2,
+            "? Inconclusive: no operation",
+        );
     }
     let own = ["0 invoke write - 1", "0 ok write - 1", "0 invoke read - null", "0 ok read - 1"];
-    checks(&own, "--condition read-your-writes", 0, "✓ Read your writes holds");
+    checks(&own, "--consistency read-your-writes", 0, "✓ Read your writes holds");
     let pending =
         ["0 invoke write - 1", "0 info write - 1", "1 invoke read - null", "1 ok read - 1"];
-    checks(&pending, "--condition safe", 2, "? Inconclusive: no operation");
+    checks(&pending, "--consistency safe", 2, "? Inconclusive: no operation");
 }
 
 #[test]
@@ -69,14 +74,14 @@ fn convergence_on_the_initial_value_is_inconclusive_after_a_write() {
         "1 invoke read - null",
         "1 ok read - null",
     ];
-    checks(&lost, "--condition convergence", 2, "? Inconclusive: all processes read the initial");
+    checks(&lost, "--consistency convergence", 2, "? Inconclusive: all processes read the initial");
 }
 
 #[test]
 fn completions_without_invocations_keep_the_order_of_each_process() {
     let own = ["0 ok write - 1", "0 ok write - 2", "0 ok read - 1"];
     checks(&own, "", 1, "✗ Not linearizable");
-    checks(&own, "--condition sequential", 1, "✗ Not sequential");
+    checks(&own, "--consistency sequential", 1, "✗ Not sequential");
     let others = ["0 ok write - 1", "1 ok write - 2", "2 ok read - 1"];
     checks(&others, "", 2, "? Inconclusive: without invocations");
 }
@@ -156,8 +161,8 @@ fn a_transaction_that_could_not_miss_another_one_tests_nothing() {
         let found = if write == "w" { "5" } else { "[5]" };
         shell.write("other.jsonl", transactions("2", read));
         shell.write("same.jsonl", transactions("1", found));
-        shell.quorate("check other.jsonl --condition serializable").ends(2);
-        shell.quorate("check same.jsonl --condition serializable").ends(0);
+        shell.quorate("check other.jsonl --consistency serializable").ends(2);
+        shell.quorate("check same.jsonl --consistency serializable").ends(0);
     }
 }
 
@@ -218,7 +223,7 @@ fn clients_of_porcupine_whose_operations_touch_have_no_order() {
             format!(r#"{{"Input":{{"Op":"{f}","Value":{value}}},"Call":{call},"Output":{value},"Return":{}}}"#, call + 5)
         });
         shell.write("history", lines.join("\n"));
-        shell.quorate("check history --condition sequential").ends(code);
+        shell.quorate("check history --consistency sequential").ends(code);
     }
 }
 
@@ -337,9 +342,9 @@ mod slow {
             )
         };
         shell.write("cut", pair(1) + "{\"process\":1,\"ty");
-        shell.quorate("check cut --condition serializable").ends(2);
+        shell.quorate("check cut --consistency serializable").ends(2);
         shell.write("long", (0..100_000).map(pair).collect::<String>());
-        let check = "check long --condition read-committed --initial {\"0\":0}";
+        let check = "check long --consistency read-committed --initial {\"0\":0}";
         shell.quorate(check).ends(0);
         let called = shell.quorate(&format!("{check} --time-limit 50ms"));
         assert!(

@@ -110,7 +110,7 @@ fn cluster(miscount: u64) -> Shell {
 fn a_campaign_finds_different_revisions_and_its_history_does_not_pass() {
     let shell = cluster(1000);
     let result = shell
-        .quorate("torture etcd.toml --runs 1 --seed-from 1 --store campaign --allow-full --json")
+        .quorate("torture etcd.toml --runs 1 --seed 1 --store campaign --allow-full --json")
         .ends(1)
         .json();
     assert!(result["findings"].to_string().contains("version-order"), "{result}");

@@ -97,12 +97,12 @@ mod slow {
         std::fs::copy(project(anomaly), shell.path("inversion.jsonl")).expect("it is there");
         let skew = "histories/list-append/not-linearizable/write-skew.jsonl";
         std::fs::copy(project(skew), shell.path("skew.jsonl")).expect("it is there");
-        let write_skew = "check skew.jsonl --condition all";
+        let write_skew = "check skew.jsonl --consistency all";
         for (arguments, code) in [
             (format!("run {stale_read} --seed 1"), 0),
             ("run --n 5 --r 2 --w 3 --nemesis partition,slow-links --ops 2000 --seed 2".into(), 1),
             ("check stale.edn".into(), 1),
-            ("check inversion.jsonl --condition all".into(), 1),
+            ("check inversion.jsonl --consistency all".into(), 1),
             ("check inversion.jsonl --stream".into(), 1),
             (write_skew.into(), 1),
             ("convert inversion.jsonl inversion.bin".into(), 0),

@@ -68,7 +68,7 @@ pub(crate) fn play(
     let night = |number: u32, bugs: [bool; 2], code: i32| {
         set_bugs(bugs);
         let night = format!(
-            "torture {campaign} --archive nights --known known.toml --label commit-{number} --seed-from {number}000"
+            "torture {campaign} --archive nights --known known.toml --label commit-{number} --seed {number}000"
         );
         let (path, before) = killed(shell, &night);
         let runs = runs.max(before.lines().count());

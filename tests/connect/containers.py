@@ -71,7 +71,7 @@ class Containers(Hosts):
             self.write(f"bin/{name}", "#!/bin/sh\nexit 127\n").chmod(0o755)
 
     def _remove_containers(self) -> None:
-        self.run(["podman", "rm", "--all", "--force", "--time", "0"], check=False)
+        self.run(["podman", "rm", "--all", "--force", "--time-limit", "0"], check=False)
 
     def __enter__(self) -> Self:
         return self

@@ -215,9 +215,9 @@ def test_levels_are_compared_and_calibrate_the_model(hosts):
     assert [cell["configuration"]["settings"] for cell in cells] == ["ONE/ONE", "QUORUM/ONE"]
     assert [cell["offered_rate"] for cell in cells] == [100, 100]
     assert all(cell["predicted"]["read_ns"]["p50"] > 0 for cell in cells)
-    called = hosts.quorate("measure", *url, "--from", "east", "--save-model", model)
+    called = hosts.quorate("measure", *url, "--clients-in", "east", "--save-model", model)
     assert called.code == 0, called
-    called = hosts.quorate("compare", "--like", "cassandra", "--model", model, "--read", "ONE", "--json")
+    called = hosts.quorate("compare", "--like", "cassandra", "--node-model", model, "--read", "ONE", "--json")
     simulated = json.loads(called.out)["cells"][0]["all"]["read_ns"]["p50"]
     assert 0.8 < simulated / json.loads(model.read_text())["read_ns"] < 2
     assert_clean(hosts)

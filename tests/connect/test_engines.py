@@ -151,7 +151,7 @@ def test_a_project_with_tls_is_started_and_followed_to_its_new_ports(host: Conta
     tls = ["--compose", file, "--tls-ca=ca.pem", "--tls-cert=etcd.pem", "--tls-key=etcd.key", "--tls-skip-hostname"]
     assert host.quorate("explain", *tls, "--failures", "1").code == 0
     # The second run begins with ports that have changed.
-    called = host.quorate("torture", *tls, "--nemesis=kill", "--rate=20", "--runs=2", "--run-time=15s")
+    called = host.quorate("torture", *tls, "--nemesis=kill", "--rate=20", "--runs=2", "--duration=15s")
     assert called.code == 0 and "has not answered" not in called.text, called
 
 
@@ -346,7 +346,7 @@ def test_no_file_gets_a_secret(host: Containers) -> None:
     for words in [
         f"run {redis} --nemesis kill --time-limit 10s --store runs --junit run.xml",
         "run ../own.toml --rate 20 --time-limit 2s --store runs",
-        f"torture {redis} --nemesis pause --runs 1 --run-time 8s --store campaign --markdown campaign.md",
+        f"torture {redis} --nemesis pause --runs 1 --duration 8s --store campaign --markdown campaign.md",
         f"compare {nats} --rounds 1 --duration 1s --save baseline.json --html compare.html",
         f"init --connect redis://:{secret}@127.0.0.1 --source https://{secret}@git.invalid/quorate",
     ]:

@@ -368,7 +368,7 @@ def test_what_is_missing_is_named_before_anything_changes(cluster: Kubernetes) -
 def test_explain_and_torture_take_a_selector(cluster: Kubernetes) -> None:
     where = ["--kubernetes=shop/app=etcd", "--context=tester"]
     assert [cluster.quorate("explain", *where, "--failures", count).code for count in (1, 2)] == [0, 1]
-    called = cluster.quorate("torture", *where, *TARGET[2:], "--nemesis=kill", "--runs=2", "--run-time=15s")
+    called = cluster.quorate("torture", *where, *TARGET[2:], "--nemesis=kill", "--runs=2", "--duration=15s")
     assert called.code == 0, called
     assert not leftovers(cluster)
 

@@ -16,7 +16,7 @@ JAVA = ["java", "-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 # The addresses of two nodes that Quorate starts.
 NODES = ["10.77.0.1", "10.77.0.2"]
 PATIENT = "--start-timeout 10m"
-BRIEF = {"run": "--duration 2s --expect promise", "torture": "--runs 1 --run-time 2s", "compare": "--rounds 1"}
+BRIEF = {"run": "--duration 2s --expect promise", "torture": "--runs 1 --duration 2s", "compare": "--rounds 1"}
 
 # Each witness gets addresses. It waits until clients have written data, and prints a line of settings for each node.
 REDIS = """for node; do

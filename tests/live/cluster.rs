@@ -7,8 +7,8 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 
-use quorate::node::wire::{Answer, Hello, Incoming, Origin, Outgoing, WireRequest};
-use quorate::protocol::{ClientReply, Request};
+use quorate_harness::protocol::{ClientReply, Request};
+use quorate_nodes::embedded::wire::{Answer, Hello, Incoming, Origin, Outgoing, WireRequest};
 use serde::Serialize;
 use tempfile::TempDir;
 
@@ -115,7 +115,7 @@ impl Node {
         let id = self.child.id();
         self.child.kill().expect("it is there");
         self.child.wait().expect("it ends");
-        assert!(!quorate::process::exists(id), "process {id} is still there");
+        assert!(!quorate_platform::process::exists(id), "process {id} is still there");
     }
 
     /// Sends SIGTERM, and asserts a clean exit.

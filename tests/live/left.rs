@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use quorate::world::machine::missing_for_namespaces;
+use quorate_nodes::machine::missing_for_namespaces;
 
 use crate::skip::skip;
 

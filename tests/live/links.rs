@@ -4,12 +4,13 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use quorate::latency::Latency;
-use quorate::rng::Seed;
-use quorate::time::{MILLISECOND, SECOND};
-use quorate::world::Bandwidth;
-use quorate::world::live::{Cut, Links};
-use quorate::world::sim::NetworkSettings;
+use quorate_harness::latency::Latency;
+use quorate_harness::simulator::NetworkSettings;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, SECOND};
+use quorate_harness::world::Bandwidth;
+use quorate_knowledge::workloads::Cut;
+use quorate_nodes::live::Links;
 use tokio::sync::watch;
 
 /// The links between two programs, and the listener of the second one.

@@ -40,6 +40,9 @@ mod tls;
 mod witness;
 mod world;
 
+// Links the drivers.
+use quorate as _;
+
 fn main() -> std::process::ExitCode {
     skip::run_tests(cfg!(target_os = "linux"))
 }

@@ -2,9 +2,9 @@
 
 use std::process::{Command, Stdio};
 
-use quorate::client::{Action, Response};
-use quorate::nemesis::FaultAction;
-use quorate::world::WorldKind;
+use quorate_harness::client::{Action, Response};
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::world::WorldKind;
 
 use super::attempts::until_shown;
 use super::left::{assert_nothing_runs_in, is_possible, namespaces_of};

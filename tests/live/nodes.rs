@@ -3,8 +3,8 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use quorate::node::wire::{FRAME_BYTES_MAX, Origin, WireRequest};
-use quorate::protocol::Request;
+use quorate_harness::protocol::Request;
+use quorate_nodes::embedded::wire::{FRAME_BYTES_MAX, Origin, WireRequest};
 
 use super::cluster::{Client, Cluster};
 

@@ -421,7 +421,7 @@ mod slow {
             "[clients]\nrate = 200\ncount = 9\nkeys = 3\n{}",
             quickly(&["fault = \"partition\""])
         );
-        let night = "torture store.toml --runs 1 --run-time 8s --shrink-runs 2 --archive nights";
+        let night = "torture store.toml --runs 1 --duration 8s --shrink-runs 2 --archive nights";
         let (shell, called) = until_shown(|| {
             let shell = example("-local-reads", "", &tables);
             let called = shell.quorate(night).shows(1)?;

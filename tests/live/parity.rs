@@ -1,13 +1,13 @@
 //! Faults have the same effect in the simulator and in live worlds.
 
-use quorate::client::{Action, Response};
-use quorate::latency::Latency;
-use quorate::nemesis::FaultAction;
-use quorate::protocol::{Configuration, Protocol};
-use quorate::rng::Seed;
-use quorate::time::MILLISECOND;
-use quorate::world::sim::{NetworkSettings, SimSettings, Simulation};
-use quorate::world::{World, WorldKind};
+use quorate_harness::client::{Action, Response};
+use quorate_harness::latency::Latency;
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::protocol::{Configuration, Protocol};
+use quorate_harness::simulator::{NetworkSettings, SimSettings, Simulation};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::MILLISECOND;
+use quorate_harness::world::{World, WorldKind};
 
 use super::left::is_possible;
 use super::world::Client;

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use quorate::process::{Process, Supervisor};
+use quorate_platform::process::{Process, Supervisor};
 
 use super::left::{assert_nothing_runs_in, running_in};
 use super::maelstrom::has_python;

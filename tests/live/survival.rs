@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use rand::RngExt as _;
 
-use quorate::rng::Seed;
-use quorate::systems::named;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::databases::live::named;
 
 use super::left::{assert_nothing_runs_in, is_possible, namespaces_of};
 use super::maelstrom::has_python;

@@ -8,9 +8,9 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate::node::tls::{Outbound, Party, Proof, Reader, Writer, issue};
-use quorate::node::wire::{Answer, Hello, Incoming, Origin, Outgoing, WireRequest, send};
-use quorate::protocol::{ClientReply, NodeId, Request};
+use quorate_harness::protocol::{ClientReply, NodeId, Request};
+use quorate_nodes::embedded::tls::{Outbound, Party, Proof, Reader, Writer, issue};
+use quorate_nodes::embedded::wire::{Answer, Hello, Incoming, Origin, Outgoing, WireRequest, send};
 
 use super::cluster::{Client, Cluster, Node, read};
 use super::shell::{Shell, project};

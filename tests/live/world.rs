@@ -2,16 +2,17 @@
 
 use std::path::PathBuf;
 
-use quorate::client::{Action, Operation, Response};
-use quorate::latency::Latency;
-use quorate::nemesis::FaultAction;
-use quorate::process::exists;
-use quorate::protocol::NodeId;
-use quorate::rng::Seed;
-use quorate::time::{MILLISECOND, Nanos, SECOND};
-use quorate::workload::File;
-use quorate::world::live::{Live, LiveNodes, RunPaths};
-use quorate::world::{Completion, NodeTraffic, World, WorldKind};
+use quorate_harness::client::{Action, Operation, Response};
+use quorate_harness::latency::Latency;
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::protocol::NodeId;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::{Completion, NodeTraffic, World, WorldKind};
+use quorate_knowledge::workloads::File;
+use quorate_nodes::live::LiveSpec;
+use quorate_nodes::live::{Live, RunPaths};
+use quorate_platform::process::exists;
 
 use super::attempts::until_shown;
 use super::cluster::read;
@@ -43,17 +44,10 @@ impl Client<Live> {
             File::parse(&path, &text).expect("valid TOML").resolve().expect("a valid workload");
         let program = PathBuf::from(env!("CARGO_BIN_EXE_quorate"));
         let place = RunPaths { workload: path, ..RunPaths::new(program, dir.path().to_owned()) };
-        let mut settings = workload.sim;
+        let mut settings = workload.sim.clone();
         settings.sync_latency = Latency::Constant(MILLISECOND);
-        let world = Live::start(
-            &place,
-            LiveNodes::Embedded(kind),
-            &workload.node_names,
-            1,
-            &settings,
-            workload.live,
-            Seed(1),
-        );
+        let spec = LiveSpec { clients: 1, settings: &settings, ..LiveSpec::of(&workload, kind) };
+        let world = Live::launch(&place, spec, Seed(1));
         let world = world.expect("three nodes start");
         Self { world, process: 0, _dir: Some(dir) }
     }

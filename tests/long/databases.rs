@@ -1,6 +1,6 @@
 //! A correct cluster is never accused. A dozen runs would miss a false alarm that strikes one run in fifty.
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use serde_json::Value;
 
 use crate::program::quorate;
@@ -45,7 +45,7 @@ fn strongest_settings(cluster: &str) -> Vec<String> {
 fn every_database_passes(replicas: &str, first: usize) {
     let asked = std::env::var("QUORATE_SEEDS").ok().map(|count| count.parse().expect("a number"));
     let runs: u32 = asked.unwrap_or(full_or(RUNS, 4));
-    let mut names: Vec<&str> = SYSTEMS.iter().map(|system| system.name).collect();
+    let mut names: Vec<&str> = MODELLED_SYSTEMS.iter().map(|system| system.name).collect();
     // The two samples have different databases.
     names.rotate_left(first);
     let mut failures = Vec::new();

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use expect_test::expect_file;
-use quorate::protocol::{Configuration, Protocol, Setting};
-use quorate::workload::File;
+use quorate_harness::protocol::{Configuration, Protocol, Setting};
+use quorate_knowledge::workloads::File;
 
 /// The start time of every run in the documentation.
 const BEGAN: &str = "20261123T201500";

@@ -3,8 +3,8 @@
 #[path = "../../examples/own_store.rs"]
 mod own_store;
 
-use quorate::judge::Judgement;
 use quorate_checker::Verdict;
+use quorate_runs::judge::Judgement;
 
 #[test]
 fn the_example_store_passes_and_its_buggy_variant_fails() {

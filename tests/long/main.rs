@@ -8,8 +8,10 @@ mod library;
 mod program;
 mod promises;
 mod prove;
-mod releases;
 mod scripts;
 mod size;
 mod vocabulary;
 mod workloads;
+
+// Links the drivers.
+use quorate as _;

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate::judge::{Judged, Judgement, judge};
-use quorate::promise::{Condition, Hazards, promise};
-use quorate::protocol::{Configuration, Protocol, Setting};
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::{File, Workload};
 use quorate_checker::{Budget, Consistency, Verdict};
+use quorate_harness::promise::{Condition, Hazards, promise};
+use quorate_harness::protocol::{Configuration, Protocol, Setting};
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::judge::{Judged, Judgement, judge};
+use quorate_runs::run::simulate;
 
 use crate::size::{all_or_each, full_or};
 

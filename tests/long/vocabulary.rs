@@ -6,18 +6,21 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use quorate::client::{Action, Operation, Response};
-use quorate::judge::{Judged, Judgement, judge};
-use quorate::nemesis::FaultAction;
-use quorate::promise::{Condition, keeps_acknowledged, survived};
-use quorate::protocol::{Configuration, NodeId, Protocol, Reads};
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::time::SECOND;
-use quorate::workload::{DatabaseSettings, File, Replication, SYSTEMS, System, Workload};
-use quorate::world::World;
-use quorate::world::sim::Simulation;
 use quorate_checker::{Anomaly, Budget, Consistency, Verdict};
+use quorate_harness::client::{Action, Operation, Response};
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::promise::{Condition, keeps_acknowledged, survived};
+use quorate_harness::protocol::{Configuration, NodeId, Protocol, Reads};
+use quorate_harness::simulator::Simulation;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::SECOND;
+use quorate_harness::world::World;
+use quorate_knowledge::cluster::Replication;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
+use quorate_knowledge::databases::settings::{DatabaseSettings, System};
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::judge::{Judged, Judgement, judge};
+use quorate_runs::run::simulate;
 
 /// The first two leave clocks and disks alone, as `quorate explain` does by default.
 const NEMESES: [&str; 4] = [
@@ -108,7 +111,7 @@ fn combinations<'a>(
 fn cases() -> Vec<Case> {
     let replicas = Replication::default();
     let mut cases: BTreeMap<String, Case> = BTreeMap::new();
-    for system in SYSTEMS {
+    for system in MODELLED_SYSTEMS {
         let mut possible = 0;
         for choice in combinations(system, &replicas) {
             let cluster = match choice.translate() {

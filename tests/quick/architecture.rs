@@ -5,21 +5,16 @@ use std::path::{Path, PathBuf};
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
-use quorate::nemesis::FaultKind;
-
-/// The module with the names and formats of earlier releases.
-const COMPAT: &str = "compat";
+use quorate_harness::nemesis::FaultKind;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Whether a file only serves earlier releases, or only has tests.
-fn is_earlier_or_test(path: &Path) -> bool {
+/// Whether a file only has tests.
+fn is_test(path: &Path) -> bool {
     let inside = path.strip_prefix(root()).expect("it is inside");
-    inside
-        .iter()
-        .any(|part| [COMPAT, "compat.rs", "tests", "tests.rs"].iter().any(|name| part == *name))
+    inside.iter().any(|part| part == "tests" || part == "tests.rs")
 }
 
 /// The code of a module, without comments and tests.
@@ -150,9 +145,7 @@ fn assert_acyclic(graph: &DiGraphMap<&str, ()>) {
 fn the_modules_of_a_crate_have_no_cyclic_dependencies() {
     for folder in ["checker/src", "src/harness", "src/knowledge", "src/output", "src/runs"] {
         let imports = imports(&root().join(folder));
-        let mut graph = graph(&imports, &[]);
-        graph.remove_node(COMPAT);
-        assert_acyclic(&graph);
+        assert_acyclic(&graph(&imports, &[]));
     }
     assert_acyclic(&graph(&imports(&root().join("src/harness")), &["support"]));
     assert_acyclic(&graph(&imports(&root().join("src/knowledge")), &["cluster"]));
@@ -179,9 +172,9 @@ fn only_its_folders_its_reader_and_their_rows_know_a_database() {
         "knowledge/manifests/readers/mongodb.rs",
     ]
     .map(|home| src.join(home));
-    let others = files(&src).into_iter().filter(|(path, _)| {
-        !homes.iter().any(|home| path.starts_with(home)) && !is_earlier_or_test(path)
-    });
+    let others = files(&src)
+        .into_iter()
+        .filter(|(path, _)| !homes.iter().any(|home| path.starts_with(home)) && !is_test(path));
     // Examples in the help and citations may mention it. Code would name its module, its type or its name.
     let is_naming = |text: &str| {
         let code = without_tests(text).to_lowercase();
@@ -202,7 +195,7 @@ fn a_run_is_described_by_a_value() {
     let src = root().join("src");
     let writers = ["workloads/write.rs", "runs/store/workload_file.rs"];
     for (path, text) in files(&src) {
-        if is_earlier_or_test(&path) {
+        if is_test(&path) || path.ends_with("knowledge/interned.rs") {
             continue;
         }
         let mut forbidden = vec!["leak(", ".setup()"];
@@ -263,7 +256,7 @@ fn sentences_are_told_from_other_texts() {
 #[test]
 fn no_decision_reads_a_sentence_of_quorate() {
     // Folders and files of these names read what an earlier release has stored, or are tests.
-    let earlier_or_tests = [COMPAT, "earlier", "earlier.rs", "matrix", "tests", "tests.rs"];
+    let earlier_or_tests = ["stored", "matrix", "tests", "tests.rs"];
     // These read the words of databases and of other programs.
     let foreign = [
         "src/drivers",
@@ -291,6 +284,15 @@ fn no_decision_reads_a_sentence_of_quorate() {
     assert!(found.is_empty(), "{found:?}");
 }
 
+/// A migration that named one of today's types would change with it.
+#[test]
+fn migrations_only_use_the_helpers_of_the_harness() {
+    for (path, text) in files(&root().join("src/stored")) {
+        let code = without_tests(&text).replace("quorate_harness::support::", "");
+        assert!(!code.contains("quorate_"), "{}", path.display());
+    }
+}
+
 #[test]
 fn protocols_perform_no_io() {
     let code = code(&root().join("src/harness"), "protocol");
@@ -305,7 +307,7 @@ fn a_fault_is_one_file_and_one_row() {
     let files = fs::read_dir(src.join("harness/nemesis/faults")).expect("it is readable").count();
     assert_eq!(
         files - 1,
-        FaultKind::every().count(),
+        FaultKind::KINDS.len(),
         "src/harness/nemesis/faults has files without a row"
     );
     for world in ["harness/scheduler", "harness/simulator", "harness/world", "nodes"] {
@@ -463,19 +465,12 @@ const REPLACED: [&str; 8] =
 fn replaced_terms_are_not_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folders = ["src", "checker/src", "docs"].map(|part| files(&root.join(part)));
-    let sources = ["src", "src/harness", "src/knowledge", "src/runs", "checker/src"]
-        .map(|part| root.join(part).join(COMPAT));
-    let pages = ["docs/porting.md", "docs/reference/old-names.md"].map(|page| root.join(page));
-    let homes = [&sources[..], &pages].concat();
     let (mut found, mut read) = (Vec::new(), 0);
     for (path, text) in folders.into_iter().flatten() {
-        let is_earlier = path.iter().any(|part| part == "earlier" || part == "earlier.rs");
-        if is_earlier || homes.iter().any(|home| path.starts_with(home)) {
+        if path.starts_with(root.join("src/stored")) {
             continue;
         }
         let text = text.to_lowercase();
-        // Scripts may still use the old field name.
-        let text = text.replace("\"timeout\" | \"patience\"", "").replace("say \"patience\"", "");
         let is_word = |at: usize, term: &str| {
             let neighbours = [text[..at].chars().last(), text[at + term.len()..].chars().next()];
             !neighbours.into_iter().flatten().any(char::is_alphanumeric)

@@ -1,10 +1,14 @@
 //! Answers about databases: they follow the vendors' rules, and are the same wherever they are given.
 
-use quorate::campaign::recommend::candidates_of;
-use quorate::deployment::{Deployment, Options, Question, Requirements};
-use quorate::promise::{Condition, Hazards};
-use quorate::systems::{self, Modes, SystemWithModes};
-use quorate::workload::{DatabaseConfig, File, SYSTEMS};
+use quorate_harness::promise::{Condition, Hazards};
+use quorate_knowledge::cluster::Deployment;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
+use quorate_knowledge::databases::live::Modes;
+use quorate_knowledge::databases::live::RealCluster;
+use quorate_knowledge::databases::settings::DatabaseConfig;
+use quorate_knowledge::explain::{Options, Question, Requirements};
+use quorate_knowledge::workloads::File;
+use quorate_runs::campaigns::recommend::candidates_of;
 
 fn config(system: &str, rf: &str, settings: &str) -> DatabaseConfig {
     let settings = settings.split(';').filter_map(|setting| setting.split_once('='));
@@ -63,7 +67,7 @@ fn failures_survived_are_those_of_the_vendors_arithmetic() {
 
 #[test]
 fn no_reason_counts_the_nodes_of_a_model() {
-    for (system, n) in SYSTEMS.iter().flat_map(|system| [1, 2].map(|n| (system, n))) {
+    for (system, n) in MODELLED_SYSTEMS.iter().flat_map(|system| [1, 2].map(|n| (system, n))) {
         let config = config(system.name, &n.to_string(), "");
         let usual = config.choice().expect("defaults are valid");
         for choice in usual
@@ -81,19 +85,18 @@ fn no_reason_counts_the_nodes_of_a_model() {
 #[test]
 fn every_command_states_the_same_guarantee() {
     let (question, mut differences) = (Question::default(), Vec::new());
-    for &system in systems::SYSTEMS {
+    for system in quorate_knowledge::databases::System::startable() {
         let facts = system.facts();
         for (read, write) in
             facts.reads.iter().flat_map(|read| facts.writes.iter().map(move |write| (read, write)))
         {
-            let real = SystemWithModes {
-                system,
-                modes: Modes { read: read.name, write: write.name, isolation: None },
-            };
+            let modes = Modes { read: read.name, write: write.name, isolation: None };
+            let real = RealCluster { modes, ..RealCluster::of(system) };
             let Some(config) = real.database_config() else { continue };
             let choice = config.choice().expect("it is valid");
             let fixed = deployment(&choice.database_config());
-            let (dataset, listed) = (&fixed.datasets[0], system.promise(real.modes).condition);
+            let (dataset, listed) =
+                (&fixed.datasets[0], system.db.promise(modes, real.spec()).condition);
             let explained =
                 fixed.answer(dataset, &choice, &question).expect("it is valid").guarantee;
             assert_eq!(explained.assumptions, choice.assumptions(question.hazards), "{real}");

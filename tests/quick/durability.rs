@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use quorate::campaign::shrink::shrink;
-use quorate::judge::{Judged, Judgement, judge};
-use quorate::promise::Condition;
-use quorate::rng::Seed;
-use quorate::run::{Stage, simulate};
-use quorate::workload::{File, Workload};
 use quorate_checker::{Anomaly, Budget, Cancel, Isolation};
+use quorate_harness::promise::Condition;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::campaigns::shrink::shrink;
+use quorate_runs::judge::{Judged, Judgement, judge};
+use quorate_runs::run::{Stage, simulate};
 
 fn resolved(text: &str) -> Workload {
     File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve()).expect("it is valid")
@@ -72,7 +72,7 @@ fn a_run_that_is_cut_short_has_lost_nothing() {
     let workload = reading_one("partition");
     for seed in 0..10 {
         let mut calls = 0;
-        let mut watch = |now: quorate::run::Progress| {
+        let mut watch = |now: quorate_runs::run::Progress| {
             calls += 1;
             now.stage == Stage::Faults && calls < 2
         };
@@ -92,9 +92,14 @@ fn shrinking_keeps_a_loss_and_its_cause() {
         (0..30).filter(|seed| has_loss(&judged(&workload, *seed))).take(3).collect();
     assert_eq!(lossy.len(), 3);
     for seed in lossy {
-        let shrunk =
-            shrink(&workload, Seed(seed), Some(Anomaly::LostWrite), Cancel::NEVER, &mut |_| true)
-                .unwrap();
+        let shrunk = shrink(
+            &workload,
+            Seed(seed),
+            Some(Anomaly::LostWrite.into()),
+            Cancel::NEVER,
+            &mut |_| true,
+        )
+        .unwrap();
         assert!(has_loss(&judged(&shrunk.workload, 0)), "seed {seed}");
         assert!(shrunk.workload.hazards().clock_skew, "{}", shrunk.workload.to_toml());
     }

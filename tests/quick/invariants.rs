@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use quorate::judge::judge;
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::{File, Workload};
 use quorate_checker::Budget;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::judge::judge;
+use quorate_runs::run::simulate;
 
 fn resolve(text: &str) -> Result<Workload, String> {
     let resolve = |text: &str| {

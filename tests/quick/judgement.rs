@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use quorate::judge::{Judged, Judgement, judge};
-use quorate::nemesis::FaultKind;
-use quorate::rng::Seed;
-use quorate::run::{Run, simulate};
-use quorate::workload::{File, Workload};
 use quorate_checker::{Budget, Function, Op, Outcome, Verdict};
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::judge::{Judged, Judgement, judge};
+use quorate_runs::run::{Run, simulate};
 
 fn workload(text: &str) -> Workload {
     let file = File::parse(Path::new("judged.toml"), text).expect("it is TOML");
@@ -205,9 +205,7 @@ fn the_default_protocol_needs_only_that_reads_and_writes_intersect() {
     assert_eq!(verdicts(cluster), [Judgement::Kept; 3]);
     let variant = format!("{cluster}query = \"write-quorum\"\n");
     assert_eq!(verdicts(&variant), [Judgement::WeakerByDesign; 3]);
-    // A file that expects what only the variant shows was written for it.
-    let old = judged(&format!("expect = \"lost-write\"\n{cluster}"), 1);
-    assert_eq!((old.judgement, answer(&old).1), (Judgement::WeakerByDesign, 0));
+    assert_eq!(verdicts(&format!("expect = \"lost-write\"\n{cluster}")), [Judgement::Kept; 3]);
 }
 
 #[test]

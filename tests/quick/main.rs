@@ -21,3 +21,6 @@ mod shell;
 mod simulator;
 mod variants;
 mod versions;
+
+// Links the drivers.
+use quorate as _;

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
-use quorate::client::{Action, Operation, Response};
-use quorate::judge::{Judged, Judgement, checked_as, judge, summarize};
-use quorate::nemesis::FaultAction;
-use quorate::protocol::{Key, NodeId, Object, Value};
-use quorate::record::Recorder;
-use quorate::rng::Seed;
-use quorate::run::{Run, run_in};
-use quorate::time::{MILLISECOND, Nanos};
-use quorate::workload::{File, Symptom, Workload};
-use quorate::world::{Completion, Traffic, World};
 use quorate_checker::{Anomaly, Budget, Datum, HistoryOptions, LoadedHistory, Verdict};
+use quorate_harness::client::{Action, Operation, Response};
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::protocol::{Key, NodeId, Object, Value};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos};
+use quorate_harness::world::{Completion, Traffic, World};
+use quorate_knowledge::workloads::{File, Symptom, Workload};
+use quorate_runs::judge::{Judged, Judgement, checked_as, judge, summarize_with_grounds};
+use quorate_runs::record::Recorder;
+use quorate_runs::run::{Run, run_in};
 
 const BUDGET: Budget = Budget { steps: 500_000, bytes: 1 << 28, ..Budget::GENEROUS };
 
@@ -119,6 +119,7 @@ impl Store {
                 let id = if makes_up { 1 } else { self.asked as i64 };
                 return Response::Answer(Box::new(Datum::Int(id)));
             }
+            Action::Own { .. } => unreachable!("no workload here has a rule"),
             Action::Echo(value) => {
                 let value = if makes_up { 1 << 40 } else { value };
                 return Response::Answer(Box::new(Datum::Int(value)));
@@ -206,7 +207,7 @@ fn judged(object: Object, bug: Bug) -> Judged {
     let workload = workload(object);
     let (mut one, mut other) = (Vec::new(), Vec::new());
     let judged = judge(&workload, record(&workload, bug, &mut one), BUDGET, || {});
-    let seen = summarize(&workload, record(&workload, bug, &mut other), BUDGET);
+    let seen = summarize_with_grounds(&workload, record(&workload, bug, &mut other), BUDGET).0;
     assert_eq!((judged.verdict, judged.judgement), (seen.verdict, seen.judgement));
     assert_eq!(judged.headline.exit_code(), seen.headline.exit_code());
     assert_eq!(judged.symptoms, seen.symptoms);

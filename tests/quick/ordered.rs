@@ -5,15 +5,15 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate::protocol::{
+use quorate_checker::Outcome;
+use quorate_harness::protocol::{
     ClientReply, ClientRequest, Configuration, Disk, Effect, Input, Key, Message, Node,
     NodeContext, NodeId, Protocol, Reads, Record, RecordId, Request, RequestId, Timer,
 };
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::time::Nanos;
-use quorate::workload::File;
-use quorate_checker::Outcome;
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::Nanos;
+use quorate_knowledge::workloads::File;
+use quorate_runs::run::simulate;
 
 const A: NodeId = 0;
 const B: NodeId = 1;

@@ -12,7 +12,7 @@ use crate::shell::{Shell, read_json};
 fn probe(cluster: &str, seed: usize) -> Probed {
     let file = File::parse(Path::new("probed.toml"), &format!("[cluster]\n{cluster}"))
         .expect("it is TOML");
-    let workload = file.to_spec().unwrap_or_else(|error| panic!("{cluster}: {error}"));
+    let workload = file.resolve_to_run().unwrap_or_else(|error| panic!("{cluster}: {error}"));
     Plan::new(&workload, None, false).expect("it can be probed").simulate(Seed(seed as u64))
 }
 

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use std::sync::Arc;
 
-use quorate::protocol::{
+use quorate_harness::protocol::{
     ClientReply, ClientRequest, Configuration, Disk, Durability, Effect, Input, Key, Message, Node,
     NodeContext, NodeId, Protocol, Record, RecordId, Request, RequestId,
 };
-use quorate::time::Nanos;
+use quorate_harness::support::time::Nanos;
 
 const A: NodeId = 0;
 const B: NodeId = 1;

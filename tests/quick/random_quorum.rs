@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use quorate::campaign::statistics::Estimate;
-use quorate::quorum::miss_probability;
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::File;
 use quorate_checker::{Function, History, Outcome};
+use quorate_harness::quorum::miss_probability;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::File;
+use quorate_runs::campaigns::statistics::Estimate;
+use quorate_runs::run::simulate;
 
 /// One client that reads and writes one register, without faults or repair.
 fn history(n: u32, r: u32, w: u32) -> History {

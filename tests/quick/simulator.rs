@@ -1,13 +1,13 @@
 //! The simulator: the effect of each fault, with exact times.
 
-use quorate::client::{Action, Operation, Response};
-use quorate::latency::Latency;
-use quorate::nemesis::FaultAction;
-use quorate::protocol::{Configuration, Durability, NodeId, Protocol};
-use quorate::rng::Seed;
-use quorate::time::{MILLISECOND, Nanos, SECOND};
-use quorate::world::sim::{NetworkSettings, SimSettings, Simulation};
-use quorate::world::{Bandwidth, Completion, World};
+use quorate_harness::client::{Action, Operation, Response};
+use quorate_harness::latency::Latency;
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::protocol::{Configuration, Durability, NodeId, Protocol};
+use quorate_harness::simulator::{NetworkSettings, SimSettings, Simulation};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::{Bandwidth, Completion, World};
 
 const CLIENT: Nanos = MILLISECOND;
 const LINK: Nanos = 5 * MILLISECOND;

@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
-use quorate::deployment::Options;
-use quorate::latency::{Latency, LatencyMatrix};
-use quorate::text::read_from;
-use quorate::workload::{BuiltIn, File};
+use quorate::cli::builtin::BuiltIn;
+use quorate_harness::latency::{Latency, LatencyMatrix};
+use quorate_harness::support::text::read_from;
+use quorate_knowledge::explain::Options;
+use quorate_knowledge::workloads::File;
 
 /// How an editor saves a text.
 #[derive(Debug, Clone)]

@@ -4,18 +4,18 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
-use quorate::client::{Action, KnownError, Operation, Response, Transaction, Version};
-use quorate::judge::{Judged, Judgement, Mark, judge, streamed, summarize};
-use quorate::nemesis::FaultAction;
-use quorate::protocol::{Key, NodeId, Value};
-use quorate::record::Recorder;
-use quorate::report;
-use quorate::rng::Seed;
-use quorate::run::{Run, run_in};
-use quorate::time::{MILLISECOND, Nanos, SECOND};
-use quorate::workload::{File, Workload};
-use quorate::world::{Completion, Traffic, World};
 use quorate_checker::{Anomaly, Budget, Datum, Verdict};
+use quorate_harness::client::{Action, KnownError, Operation, Response, Transaction, Version};
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::protocol::{Key, NodeId, Value};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::{Completion, Traffic, World};
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_output::report;
+use quorate_runs::judge::{Judged, Judgement, Mark, judge, streamed, summarize_with_grounds};
+use quorate_runs::record::Recorder;
+use quorate_runs::run::{Run, run_in};
 
 const SEEDS: std::ops::Range<u64> = 0..3;
 const READ_MODES: [&str; 2] = ["linearizable", "serializable"];
@@ -221,7 +221,7 @@ fn run(workload: &Workload, mut store: Store, seed: u64, recorder: Recorder<'_>)
 fn judged(workload: &Workload, flaw: Flaw, seed: u64) -> Judged {
     let run = || run(workload, Store::new(flaw, seed), seed, Recorder::new(None));
     let judged = judge(workload, run(), Budget::GENEROUS, || {});
-    let summary = summarize(workload, run(), Budget::GENEROUS);
+    let summary = summarize_with_grounds(workload, run(), Budget::GENEROUS).0;
     assert_eq!(
         (summary.headline.mark, summary.judgement, summary.anomalies.first()),
         (judged.headline.mark, judged.judgement, judged.violations.first().map(|it| &it.anomaly)),
@@ -252,7 +252,8 @@ fn contradictory_versions_are_a_bug_in_every_read_mode_although_the_values_pass(
 
             let only_values = Store { has_versions: false, ..Store::new(flaw, seed) };
             let only_values = run(&workload, only_values, seed, Recorder::new(None));
-            let headline = summarize(&workload, only_values, Budget::GENEROUS).headline;
+            let headline =
+                summarize_with_grounds(&workload, only_values, Budget::GENEROUS).0.headline;
             assert_eq!(headline.mark, Mark::Holds, "{case}: {headline}");
         }
     }

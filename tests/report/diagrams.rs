@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use quorate::rng::Seed;
+use quorate_harness::support::rng::Seed;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use serde_json::{Value, json};

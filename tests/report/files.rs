@@ -65,7 +65,7 @@ fn pictures_and_pages_show_hostile_names_as_text() {
 
     let zones = format!("rtt_ms,{name},b\n{name},0.5,9\nb,9,0.5\n");
     fs::write(reports.path("rtt.csv"), zones).expect("it is writable");
-    let call = "compare --protocol abd,raft --n 3 --latencies rtt.csv --conditions healthy --ops 100 \
+    let call = "compare --protocol abd,raft --n 3 --latencies rtt.csv --nemesis healthy --ops 100 \
                 --rounds 2 --quiet --html c.html --svg c.svg";
     assert_eq!(reports.quorate(call), 0);
     roxmltree::Document::parse(&read("c.svg")).expect("it is well-formed");

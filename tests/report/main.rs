@@ -18,6 +18,9 @@ mod site;
 mod skip;
 mod walks;
 
+// Links the drivers.
+use quorate as _;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

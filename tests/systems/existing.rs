@@ -9,7 +9,10 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use quorate::systems::{COMMAND_SETS, Cluster, Member, Modes, Pending, Start, Statements, named};
+use quorate_knowledge::databases::live::named;
+use quorate_knowledge::databases::live::{
+    COMMAND_SETS, Cluster, Member, Modes, Pending, Start, Statements,
+};
 
 use super::attempts::until_shown;
 use super::containers::Docker;
@@ -141,6 +144,7 @@ esac
 /// Starts three nodes of a system in containers. Returns the URL of the cluster.
 fn start_cluster(docker: &Docker, name: &str, subnet: u8, modes: Modes) -> (Cluster, String) {
     let system = named(name).expect("it is known");
+    let lifecycle = system.lifecycle.expect("Quorate can start it");
     let member = |id: u8| Member {
         name: format!("{name}{id}"),
         ip: [10, 89, subnet, 10 + id].into(),
@@ -164,10 +168,13 @@ fn start_cluster(docker: &Docker, name: &str, subnet: u8, modes: Modes) -> (Clus
         "docker network rm -f {name}; docker network create --subnet 10.89.{subnet}.0/24 {name}"
     ));
     for node in cluster.ids() {
-        wait_for(&|| system.admit(&cluster, node, Start::First));
+        if let Some(admission) = system.admission {
+            wait_for(&|| admission.admit(&cluster, node, Start::First));
+        }
         let member = cluster.node(node);
         fs::create_dir_all(&member.dir).expect("it is writable");
-        let mut services = system.services(&cluster, node, Start::First).expect("it is possible");
+        let mut services =
+            lifecycle.services(&cluster, node, Start::First).expect("it is possible");
         let command = services.remove(0).command;
         assert!(services.is_empty(), "a container has one program");
         let root = docker.make_root(&format!("root{node}"));
@@ -188,7 +195,7 @@ fn start_cluster(docker: &Docker, name: &str, subnet: u8, modes: Modes) -> (Clus
         assert!(output.status.success(), "{output:?}: {}", docker.log());
     }
     for node in cluster.ids() {
-        wait_for(&|| system.ready(&cluster, node));
+        wait_for(&|| lifecycle.ready(&cluster, node));
     }
     let nodes = cluster.nodes.iter().map(|node| format!("{}={}", node.name, node.ip));
     let url = format!("{name}://{}", nodes.collect::<Vec<_>>().join(","));

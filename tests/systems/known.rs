@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use quorate::world::machine::features;
+use quorate_nodes::machine::features;
 
 use super::attempts::{Attempt, or_miss, until_shown};
 use super::left::assert_nothing_runs_in;

@@ -33,7 +33,10 @@ mod shell;
 mod skip;
 mod survival;
 
-use quorate::systems::named;
+// Links the drivers.
+use quorate as _;
+
+use quorate_knowledge::databases::live::named;
 
 use skip::skip;
 

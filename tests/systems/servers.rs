@@ -218,7 +218,7 @@ mod sample {
             return;
         }
         let called = Shell::new().quorate(
-            "torture --system etcd --runs 1 --run-time 4s --read linearizable --expect linearizable --nemesis pause \
+            "torture --system etcd --runs 1 --duration 4s --read linearizable --expect linearizable --nemesis pause \
              --set server.max-txn-ops=200",
         );
         let out = called.ends(0).out.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -7,7 +7,7 @@ use quorate_checker::Verdict;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{compat, refused};
+use crate::{pickles, refused};
 
 /// The result for one key.
 #[pyclass(frozen, module = "quorate")]
@@ -54,11 +54,11 @@ impl KeyResult {
 impl KeyResult {
     #[new]
     fn restored(state: &str) -> PyResult<Self> {
-        Self::from_document(compat::read_key(state)?)
+        Self::from_document(pickles::read_key(state)?)
     }
 
     fn __getnewargs__(&self) -> PyResult<(String,)> {
-        Ok((compat::write(&self.document)?,))
+        Ok((pickles::write(&self.document)?,))
     }
 
     /// The key; None if the history has no keys.

@@ -1,10 +1,10 @@
 //! Python bindings for the checker. The interface is documented in `quorate.pyi`.
 
-mod compat;
 mod examine;
 mod interruptible;
 mod key;
 mod options;
+mod pickles;
 mod result;
 mod rows;
 mod source;

@@ -7,7 +7,7 @@ use serde::de::IntoDeserializer;
 use serde::de::value::Error;
 
 use crate::rows::datum;
-use crate::{compat, refused};
+use crate::{pickles, refused};
 
 pub(crate) struct Options {
     pub(crate) reading: HistoryOptions,
@@ -38,7 +38,7 @@ impl Options {
         })?;
         Ok(Self {
             reading: HistoryOptions {
-                object: model.map(|model| word("model", compat::current(model))).transpose()?,
+                object: model.map(|model| word("model", pickles::current(model))).transpose()?,
                 initial: initial.filter(|initial| *initial != Datum::Nil),
                 failed_cas: word("failed_cas", failed_cas)?,
                 nil_read: word("nil_read", nil_read)?,

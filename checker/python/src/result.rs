@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use crate::examine::Checked;
 use crate::key::{KeyResult, is_valid, plain};
-use crate::{compat, refused};
+use crate::{pickles, refused};
 
 /// The result for a history, or for partitions of one.
 #[pyclass(frozen, name = "Result", module = "quorate")]
@@ -117,7 +117,7 @@ impl CheckResult {
 impl CheckResult {
     #[new]
     fn restored(py: Python<'_>, state: &str) -> PyResult<Self> {
-        let state = State::deserialize(compat::read_result(state)?).map_err(refused)?;
+        let state = State::deserialize(pickles::read_result(state)?).map_err(refused)?;
         let key = |document: Cow<'_, Value>| {
             Py::new(py, KeyResult::from_document(document.into_owned())?)
         };
@@ -134,7 +134,7 @@ impl CheckResult {
             keys: self.results().map(|key| Cow::Borrowed(&key.document)).collect(),
             certificate: self.certificate.as_ref().map(Cow::Borrowed),
         };
-        Ok((compat::write(&state)?,))
+        Ok((pickles::write(&state)?,))
     }
 
     /// The worst verdict of all keys: "valid", "invalid" or "unknown". A caveat may make it unknown.

@@ -1,9 +1,7 @@
-"""What earlier releases offered still works, and what they pickled loads whole."""
+"""What earlier releases pickled loads whole."""
 
-import inspect
 import json
 import pickle
-from pathlib import Path
 
 import pytest
 import quorate
@@ -11,8 +9,7 @@ from record_pickles import PICKLES, cases, shown
 
 from histories import written_and_read
 
-COMPAT = Path(__file__).parents[3] / "tests" / "compat"
-RELEASES = sorted(listing.parent.name for listing in COMPAT.glob("*/python-api.txt"))
+RELEASES = sorted(file.stem for file in PICKLES.glob("*.pickle"))
 RENAMED = {"phantom-value": "unwritten-value", "frontier": "breadth-first", "append-list": "append-only-list"}
 
 
@@ -44,38 +41,6 @@ def test_the_first_releases_are_tested():
     assert {"dff405d", "7e51d23", "6f2761d", "a3ca010", "5447476", "ccf41c1"} <= set(RELEASES)
     stored = (PICKLES / "dff405d.pickle").read_bytes()
     assert [old for old in RENAMED if old.encode() not in stored] == []
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_the_module_has_every_name_and_parameter(release):
-    """`tests/compat/api check` compares the types, which only the stub has."""
-    facts = [line.split(": ", 1) for line in (COMPAT / release / "python-api.txt").read_text().splitlines()]
-    assert len(facts) > 50
-    for path, fact in facts:
-        kind, _, detail = fact.partition(" ")
-        *outer, name = path.split(".")[1:]
-        owner = quorate
-        for part in outer:
-            owner = owner if part == "__new__" else getattr(owner, part)
-        if kind == "class":
-            assert inspect.isclass(getattr(owner, name)), path
-        elif kind == "inherits":
-            assert detail in [base.__name__ for base in getattr(owner, name).__mro__], path
-        elif kind == "function":
-            assert callable(getattr(owner, name)), path
-        elif kind == "attribute":
-            assert not callable(getattr(owner, name)), path
-        else:
-            parameters = inspect.signature(owner).parameters
-            parameter = parameters[name]
-            if kind == "position":
-                assert list(parameters)[int(detail)] == name and parameter.kind != parameter.KEYWORD_ONLY, path
-            elif kind == "keyword":
-                assert parameter.kind != parameter.POSITIONAL_ONLY, path
-            elif kind == "default":
-                assert repr(parameter.default) == detail, path
-            else:
-                assert kind in ("accepts", "required"), path
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -64,7 +64,6 @@ pub use unique_ids::UniqueIds;
 pub use versioned_register::VersionedRegister;
 
 pub use crate::call::Call;
-pub use crate::compat::api::model::*;
 use crate::datum::Datum;
 use crate::named::named;
 use crate::value::Value;

@@ -64,7 +64,7 @@ pub(in crate::cli) struct Calibration(Vec<Row>);
 impl Calibration {
     /// For the discovered cluster of a workload, with this machine in the data centre `here` if there are several.
     pub(in crate::cli) fn of(file: File, here: &str) -> Result<Self> {
-        let centres = file.to_spec()?.config.data_centres;
+        let centres = file.resolve_to_run()?.config.data_centres;
         if !centres.is_empty() && centres.iter().all(|zone| zone.name != here) {
             bail!(
                 "--save-model needs the data centre of this machine; expected --from {} or similar",

@@ -4,7 +4,6 @@ use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use quorate_harness::generator::{KeyDistribution, Mix, Shape};
 use quorate_harness::protocol::Object;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{Nanos, parse_duration};
 use quorate_harness::support::wording::list;
 use quorate_knowledge::databases::live::{Existing, VALUE_SIZE_MAX};
@@ -131,7 +130,7 @@ fn rates(text: &str) -> Result<Rates, String> {
             .ok_or_else(|| "expected a lower rate and a higher one, such as 100..20k".to_owned());
     }
     let mut rates = text.split(',').map(one).collect::<Result<Vec<f64>, String>>()?;
-    rates.stable_sort_by(f64::total_cmp);
+    rates.sort_by(f64::total_cmp);
     rates.dedup();
     Ok(Rates::These(rates))
 }
@@ -254,16 +253,6 @@ impl LoadArgs {
     /// The usual load, from the nodes of a zone.
     pub(super) fn in_zone(clients_in: Option<String>) -> Self {
         Self { clients_in, ..Self::default() }
-    }
-
-    /// Whether `--ops` is the only one of these options, if any.
-    pub(super) fn has_only_ops(&self) -> bool {
-        *self
-            == Self {
-                traffic: TrafficArgs { ops: self.traffic.ops, ..TrafficArgs::default() },
-                percentile: self.percentile,
-                ..Self::default()
-            }
     }
 
     pub(super) fn overrides(&self) -> Overrides {

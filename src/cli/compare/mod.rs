@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
-use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_harness::protocol::Object;
 use quorate_harness::simulator::ServiceTimes;
 use quorate_harness::support::rng::Seed;
@@ -21,7 +20,7 @@ use quorate_harness::support::time::{MILLISECOND, Nanos, parse_duration};
 use quorate_knowledge::guarantee::Missed;
 use quorate_knowledge::topology::Domain;
 use quorate_platform::leftovers::TempDir;
-use quorate_runs::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
+use quorate_runs::campaigns::compare::{Backend, Benchmark, NodeModel, Row, Scenario};
 use quorate_runs::campaigns::torture::Shard;
 
 use self::load::LoadArgs;
@@ -153,7 +152,7 @@ pub(super) struct CompareArgs {
     safety: SafetyArgs,
     /// Faults to measure under, one at a time: healthy, partitioned, one-slow-node, node-down (default: the first three; only healthy
     /// on a real system, and with several rates; also one-slow-node for the settings of your own server).
-    #[arg(long = "nemesis", alias = "conditions", value_name = "LIST", value_delimiter = ',', value_parser = condition)]
+    #[arg(long = "nemesis", value_name = "LIST", value_delimiter = ',', value_parser = condition)]
     conditions: Vec<Scenario>,
     /// Count the acknowledged writes that each configuration loses when its leader or a disk fails (default: in the
     /// simulator with the default faults, and for the settings of your own server).
@@ -171,7 +170,6 @@ pub(super) struct CompareArgs {
     #[arg(
         id = "node_model",
         long = "node-model",
-        alias = "model",
         value_name = "FILE",
         conflicts_with = "service_time"
     )]
@@ -190,7 +188,7 @@ pub(super) struct CompareArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u32..=100_000))]
     rounds: Option<u32>,
     /// Time limit, such as 5m.
-    #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
     #[command(flatten)]
     reports: ReportArgs,
@@ -346,8 +344,7 @@ impl CompareArgs {
                 args.simulated_rows(file.clone(), measured.as_ref(), nodes)
             }));
             let backend = if self.world == World::Sim { Backend::Simulated } else { processes };
-            let (service, is_paced) = (self.service(nodes), self.is_paced());
-            Benchmark { service, is_paced, ..Benchmark::new(rows, backend) }
+            Benchmark { service: self.service(nodes), ..Benchmark::new(rows, backend) }
         };
         if let Some((system, _)) = &model {
             plan.rows.iter().try_for_each(|row| calibration::check(system, row))?;
@@ -358,9 +355,6 @@ impl CompareArgs {
             );
         }
         self.load.set_up(&mut plan)?;
-        if plan.is_paced {
-            (plan.length, plan.service) = (Length::Operations, ServiceTimes::default());
-        }
         let is_long = plan.is_real() || plan.rates.are_several();
         plan.scenarios = self.scenarios(&plan, is_long)?;
         for row in &mut plan.rows {
@@ -373,7 +367,7 @@ impl CompareArgs {
         if !predicts || nodes.is_some() {
             plan.probes.clear();
         }
-        plan.is_saved = self.save.is_some() && !plan.is_paced;
+        plan.is_saved = self.save.is_some();
         self.require(&mut plan);
         if self.is_search {
             // A level without a rule cannot be shown to meet the requirements.
@@ -404,15 +398,6 @@ impl CompareArgs {
         !lacks_gate && TempDir::anywhere().is_ok_and(|scratch| self.plan(scratch.path()).is_ok())
     }
 
-    /// Whether the method of a release before 0.2.0 is asked for, and no option that only today's method has.
-    fn is_paced(&self) -> bool {
-        before_0_2()
-            && self.load.has_only_ops()
-            && self.service_time.is_none()
-            && self.node_model.is_none()
-            && !self.conditions.contains(&Scenario::NodeDown)
-    }
-
     fn counts_losses(&self, plan: &Benchmark) -> Result<bool> {
         let obstacle = |Row { workload, .. }: &Row| match workload.clients.registers.object {
             _ if workload.target.is_existing() => {
@@ -429,8 +414,7 @@ impl CompareArgs {
         let is_usual = plan.is_simulated()
             && self.conditions.is_empty()
             && plan.scenarios.len() > 1
-            && plan.rows.iter().all(Row::has_writes)
-            && Release::asked() >= Release::Fifth;
+            && plan.rows.iter().all(Row::has_writes);
         let is_usual = is_usual
             || plan.rows.iter().all(Row::has_writes)
                 && (self.workload.len() > 1 || plan.rows.iter().any(has_settings));

@@ -9,7 +9,7 @@ use quorate_harness::protocol::Object;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_knowledge::databases::live::RealCluster;
 use quorate_knowledge::databases::settings::System;
-use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{File, Overrides, Workload};
 use quorate_runs::campaigns::compare::{Row, Scenario};
 
 use super::load::LoadArgs;
@@ -42,7 +42,7 @@ impl RealRows<'_> {
         file.apply_overrides(Overrides { read, write, ..self.load.overrides() });
         let slowest = self.latencies.map_or(0, |(_, measured)| measured.slowest());
         file.set_defaults(Some(TIMEOUT.max(20 * slowest)), TIME_LIMIT);
-        let mut workload = file.to_spec()?;
+        let mut workload = file.resolve_to_run()?;
         let Some(real) = workload.target.real_mut() else {
             bail!("expected --system or --connect")
         };
@@ -102,7 +102,7 @@ impl RealRows<'_> {
 
     /// The configurations that calibrate the model, as far as the cluster can run them.
     pub(super) fn probes(&self) -> Result<Vec<Row>> {
-        let system = self.file.to_spec()?.real().cloned();
+        let system = self.file.resolve_to_run()?.real().cloned();
         let modes = system.map_or(&[][..], |real| real.system.under_load.probes).iter();
         let rows = modes.map(|(read, write)| {
             self.row(self.file.clone(), [read, write].map(|mode| Some((*mode).to_owned())))
@@ -262,14 +262,14 @@ impl CompareArgs {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }
         let latencies = self.latencies.as_deref().zip(measured);
-        let plain = file.to_spec()?;
+        let plain = file.resolve_to_run()?;
         self.check(&file, &plain)?;
         // Whatever is wrong without the cluster is found before it is contacted.
         let mut rows = self.rows_of(&file, &plain, latencies, 0)?;
         let plain = match plain.existing() {
             Some(existing) => {
                 file.use_discovered(discover_for_test(existing, self.has_faults(), self.dry_run)?);
-                file.to_spec()?
+                file.resolve_to_run()?
             }
             None => plain,
         };
@@ -297,7 +297,7 @@ impl CompareArgs {
     }
 
     /// Fails if the cluster cannot run here, or cannot be brought into the conditions.
-    fn check(&self, file: &File, plain: &RunSpec) -> Result<()> {
+    fn check(&self, file: &File, plain: &Workload) -> Result<()> {
         crate::cli::worlds::enter_namespace_of_user(plain, None)?;
         reject_unsupported(plain, world_of(None, plain)?)?;
         if plain.existing().is_none() {
@@ -323,7 +323,7 @@ impl CompareArgs {
             let problem = |error: quorate_knowledge::workloads::WorkloadError| {
                 error.to_string().replacen("--nemesis: ", "", 1)
             };
-            file.to_spec().map_err(|error| {
+            file.resolve_to_run().map_err(|error| {
                 anyhow::anyhow!("--nemesis {}: {}", scenario.name(), problem(error))
             })?;
         }
@@ -333,7 +333,7 @@ impl CompareArgs {
     fn rows_of(
         &self,
         file: &File,
-        plain: &RunSpec,
+        plain: &Workload,
         latencies: Option<(&Path, &LatencyMatrix)>,
         value_size: usize,
     ) -> Result<[Vec<Row>; 2]> {
@@ -372,7 +372,7 @@ impl CompareArgs {
                 let mut file = maker.file.clone();
                 database.set_up(&mut file)?;
                 DatabaseArgs::each_possible(
-                    &database.for_each_setting_of(&file.to_spec()?),
+                    &database.for_each_setting_of(&file.resolve_to_run()?),
                     true,
                     row,
                 )?

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
-use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_harness::latency::LatencyMatrix;
 use quorate_harness::protocol::{Protocol, Setting};
 use quorate_harness::quorum::Zone;
@@ -12,7 +11,7 @@ use quorate_harness::world::WorldKind;
 use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::databases::settings::System;
 use quorate_knowledge::explain::Question;
-use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{File, Overrides, Workload};
 use quorate_runs::campaigns::compare::{NodeModel, Row};
 use quorate_runs::campaigns::ranking::Safety;
 
@@ -30,12 +29,9 @@ const TIMEOUT: u64 = 100;
 /// Effectively unlimited, since runs end after a number of operations.
 const TIME_LIMIT: Nanos = 24 * 3600 * SECOND;
 
-/// The operations of a run with the method of releases before 0.2.0, whatever the workload says.
-const PACED_OPS: i64 = 1000;
-
 /// The simulated clusters of a database.
 struct Databases {
-    rows: Vec<(RunSpec, Deployment)>,
+    rows: Vec<(Workload, Deployment)>,
     /// What these leave out.
     notes: Vec<String>,
 }
@@ -68,7 +64,7 @@ impl std::str::FromStr for Sizes {
 
 /// Gives the links these latencies, and returns the zones: those of the file, or else the data centres.
 pub(super) fn place(
-    workload: &mut RunSpec,
+    workload: &mut Workload,
     latencies: Option<(&Path, &LatencyMatrix)>,
 ) -> Result<Vec<Zone>> {
     let zones = latencies.map(|(path, measured)| apply(workload, path, measured)).transpose()?;
@@ -120,11 +116,8 @@ impl CompareArgs {
 
     /// The conditions replace the faults of a workload, but requirements must hold under those, too.
     fn question(&self, base: &File) -> Result<Question> {
-        let mut question = if base.has_faults() {
-            Question::of(&base.to_simulated_spec()?)
-        } else {
-            Question::default()
-        };
+        let mut question =
+            if base.has_faults() { Question::of(&base.resolve()?) } else { Question::default() };
         question.clients_in.clone_from(&self.load.clients_in);
         Ok(question)
     }
@@ -172,7 +165,7 @@ impl CompareArgs {
             all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
         }
         let question = self.question(&base)?;
-        let row = |(mut workload, deployment): (RunSpec, Option<Deployment>)| {
+        let row = |(mut workload, deployment): (Workload, Option<Deployment>)| {
             if nodes.is_some() {
                 NodeModel::prepare(&mut workload);
             }
@@ -182,15 +175,14 @@ impl CompareArgs {
                 reject_unsupported(&workload, WorldKind::Processes)?;
             }
             let size = workload.database.as_ref().map(|database| database.choice().size());
-            let is_for_reference =
-                has_database && !has_protocols && deployment.is_none() && !before_0_2();
+            let is_for_reference = has_database && !has_protocols && deployment.is_none();
             let mut row = Row { size, is_for_reference, ..Row::new(workload, zones) };
             // A plan shows no guarantees, and those of thousands of quorums take seconds.
             if deployment.is_some() || !self.dry_run {
                 let deployment = deployment.map_or_else(|| deployment_of(&row.workload), Ok)?;
                 row = row.explained(&deployment, &question).map_err(Error::msg)?;
             }
-            if self.is_paced() { Ok(row) } else { self.load.finish(&base, row) }
+            self.load.finish(&base, row)
         };
         all.into_iter().map(row).collect()
     }
@@ -204,8 +196,7 @@ impl CompareArgs {
     ) -> Vec<Row> {
         let is_durable =
             |row: &Row| row.answer.as_ref().is_some_and(|answer| Safety::of(answer).is_durable);
-        let is_free =
-            self.baseline.is_none() && self.save.is_none() && Release::asked() >= Release::Fifth;
+        let is_free = self.baseline.is_none() && self.save.is_none();
         let is_needed = self.safety.of_theory().durability
             && rows.iter().all(|row| row.workload.database.is_some() && !is_durable(row));
         let Some(database) = self.database.with_two_in_sync().filter(|_| is_free && is_needed)
@@ -217,15 +208,10 @@ impl CompareArgs {
         more.into_iter().filter(is_durable).collect()
     }
 
-    fn overrides(&self) -> Overrides {
-        let overrides = self.load.overrides();
-        Overrides { ops: overrides.ops.or(self.is_paced().then_some(PACED_OPS)), ..overrides }
-    }
-
     /// The clusters of the database, and whether rows of a protocol stand beside them. `--n` applies to these rows if
-    /// there are any. Releases before 0.2.0 always have them, so they also take the sizes that the database cannot use.
+    /// there are any.
     fn databases_and_sizes(&self, base: &File, has_protocols: bool) -> Result<(Databases, bool)> {
-        if has_protocols || before_0_2() && self.like.is_some() {
+        if has_protocols {
             return Ok((self.databases(base, &[])?, true));
         }
         match self.databases(base, &self.n) {
@@ -265,7 +251,7 @@ impl CompareArgs {
         } else {
             sizes.iter().map(|n| vec![n.to_string()]).collect()
         };
-        let (mut all, mut notes): (Vec<(RunSpec, Deployment)>, Vec<String>) = Default::default();
+        let (mut all, mut notes): (Vec<(Workload, Deployment)>, Vec<String>) = Default::default();
         for database in self.database.with_factors(self.factors.as_ref()) {
             for counts in &counts {
                 let deployment = database.without_settings().deployment(like, counts.clone());
@@ -282,7 +268,7 @@ impl CompareArgs {
                     let (deployment, new) =
                         model(&settings.options(like, counts.clone())?, &mut file)?;
                     let name = like.unwrap_or(&deployment.system).to_ascii_lowercase();
-                    let workload = RunSpec { name, ..resolve(file, self.overrides())? };
+                    let workload = Workload { name, ..resolve(file, self.load.overrides())? };
                     for note in new {
                         if !notes.contains(&note) {
                             notes.push(note);
@@ -301,7 +287,7 @@ impl CompareArgs {
     }
 
     /// Every requested combination of protocol, N, R and W, without duplicates.
-    fn grid(&self, base: &File) -> Result<Vec<RunSpec>> {
+    fn grid(&self, base: &File) -> Result<Vec<Workload>> {
         let ns: Vec<Option<i64>> =
             if self.n.is_empty() { vec![None] } else { self.n.iter().copied().map(Some).collect() };
         let protocols: Vec<Option<String>> = match self.protocol.as_slice() {
@@ -313,14 +299,15 @@ impl CompareArgs {
             found.is_some_and(|protocol| protocol.has(Setting::R))
         };
         let some_are_counted = self.protocol.iter().any(is_counted);
-        let mut grid: Vec<RunSpec> = Vec::new();
+        let mut grid: Vec<Workload> = Vec::new();
         for protocol in &protocols {
             for n in &ns {
-                let overrides = Overrides { n: *n, protocol: protocol.clone(), ..self.overrides() };
+                let overrides =
+                    Overrides { n: *n, protocol: protocol.clone(), ..self.load.overrides() };
                 let sizes = self.sizes(base, &overrides, some_are_counted)?;
                 for workload in sizes {
                     let config = &workload.config;
-                    let is_same = |other: &RunSpec| {
+                    let is_same = |other: &Workload| {
                         (other.config.r, other.config.w) == (config.r, config.w)
                             && other.config == *config
                     };
@@ -335,7 +322,7 @@ impl CompareArgs {
         }
         // Programs tell them from the clusters of `--like` by their common name.
         let is_shared = |word: &&str| {
-            let has = |workload: &RunSpec| match word.split_once('=') {
+            let has = |workload: &Workload| match word.split_once('=') {
                 Some(("N", n)) => n == workload.config.n.to_string(),
                 Some(("R", r)) => r == workload.config.r.to_string(),
                 Some(("W", w)) => w == workload.config.w.to_string(),
@@ -356,7 +343,7 @@ impl CompareArgs {
         base: &File,
         overrides: &Overrides,
         some_are_counted: bool,
-    ) -> Result<Vec<RunSpec>> {
+    ) -> Result<Vec<Workload>> {
         let plain = resolve(base.clone(), overrides.clone())?;
         let is_counted = plain.config.protocol.has(Setting::R);
         if !is_counted && some_are_counted {
@@ -389,9 +376,9 @@ pub(in crate::cli) fn with_limits(mut base: File, measured: Option<&LatencyMatri
 }
 
 /// Resolves a configuration to compare.
-pub(in crate::cli) fn resolve(mut file: File, overrides: Overrides) -> Result<RunSpec> {
+pub(in crate::cli) fn resolve(mut file: File, overrides: Overrides) -> Result<Workload> {
     file.apply_overrides(overrides);
-    let mut workload = file.to_simulated_spec()?;
+    let mut workload = file.resolve()?;
     workload.need_registers("quorate compare")?;
     // A comparison adds final reads where a guarantee needs them.
     workload.clients.final_reads = false;

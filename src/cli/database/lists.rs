@@ -3,7 +3,6 @@
 use std::str::FromStr;
 
 use anyhow::{Result, bail};
-use quorate_harness::compat::release::before_0_2;
 use quorate_knowledge::cluster::Replication;
 use quorate_knowledge::databases::live;
 use quorate_knowledge::databases::settings::System;
@@ -68,9 +67,7 @@ impl Vocabulary {
         let is_no_value = text == "all" && !known.iter().any(|value| value == "all")
             || text.eq_ignore_ascii_case("all")
                 && !known.iter().any(|value| value.eq_ignore_ascii_case("all"));
-        // Releases before 0.2.0 have no lists, and take it for all replicas.
-        let is_level = before_0_2() && matches!(self, Self::Simulated(..));
-        let is_every = text.eq_ignore_ascii_case("every") || is_no_value && !is_level;
+        let is_every = text.eq_ignore_ascii_case("every") || is_no_value;
         if is_every && !known.is_empty() {
             // Kafka's `-1` is another name for `all`.
             return (known.into_iter().filter(|value| value != "-1").collect(), true);

@@ -7,7 +7,7 @@ use quorate_harness::support::text::{read, warn_once};
 use quorate_knowledge::cluster::Replication;
 use quorate_knowledge::databases::settings::System;
 use quorate_knowledge::explain::Options;
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 
 use super::DatabaseArgs;
 use crate::cli::workloads::load;
@@ -94,7 +94,7 @@ impl DatabaseArgs {
     }
 
     /// These options with each combination of the settings of a server: those that were chosen, or else all.
-    pub(in crate::cli) fn for_each_setting_of(&self, workload: &RunSpec) -> Vec<Self> {
+    pub(in crate::cli) fn for_each_setting_of(&self, workload: &Workload) -> Vec<Self> {
         let Some((real, server)) = workload.real().zip(workload.own_server()) else {
             return Vec::new();
         };

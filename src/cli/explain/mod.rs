@@ -7,7 +7,6 @@ use std::mem::take;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::nemesis::{FaultKind, NodeKind};
 use quorate_harness::promise::weaknesses;
 use quorate_harness::protocol::{Configuration, Protocol};
@@ -15,7 +14,7 @@ use quorate_harness::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses}
 use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::databases::settings::DatabaseConfig;
 use quorate_knowledge::explain::{Options, Question};
-use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{File, Overrides, Workload};
 use quorate_output::report::{
     drawing, explained_by_data_centre, explained_json, figures_of_quorums, guarantee_json,
     guarantee_text, quorum_facts, quorum_headline, survival,
@@ -194,7 +193,7 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
         folder: args.database.folder()?,
         fail: &args.figures.fail,
         reads: args.strategy.reads()?.mean(),
-        svg: args.svg.as_ref().filter(|_| !before_0_2()),
+        svg: args.svg.as_ref(),
         output: args.output,
         model: &|config| of_model(args, &deployment, subject.workload.as_ref(), config),
     };
@@ -222,7 +221,7 @@ fn show_quorums(args: &ExplainArgs) -> Result<Exit> {
         (facts, explained_json(explanation))
     })?;
     if let Some(subject) = &plain {
-        json["promise"] = json!(subject.workload.as_ref().map(RunSpec::promise));
+        json["promise"] = json!(subject.workload.as_ref().map(Workload::promise));
         return show_plain(args, subject, facts, &json);
     }
     let answer =
@@ -259,7 +258,7 @@ fn show_plain(
 /// The guarantee of a protocol, and the figures of its quorums.
 fn show_protocol(
     args: &ExplainArgs,
-    workload: &RunSpec,
+    workload: &Workload,
     subject: &question::Subject,
 ) -> Result<Exit> {
     let is_plain =
@@ -278,7 +277,7 @@ fn show_protocol(
 fn of_model(
     args: &ExplainArgs,
     deployment: &Deployment,
-    workload: Option<&RunSpec>,
+    workload: Option<&Workload>,
     config: &DatabaseConfig,
 ) -> Result<(Facts, Value)> {
     let workload = match workload {
@@ -304,14 +303,14 @@ fn of_model(
                 nemesis: Some(faults.cloned().collect()),
                 ..Overrides::default()
             });
-            file.to_simulated_spec()?
+            file.resolve()?
         }
     };
     // The database's own rule answers for zones and failures; the model has them, too, if it has the same nodes.
     let mut plain = args.clone();
     let (zones, fail) = (take(&mut plain.database.zone), take(&mut plain.figures.fail));
-    plain.svg.take_if(|_| !before_0_2());
-    let is_asked = plain.about_quorums().is_some() || before_0_2() || args.system.f.is_some();
+    plain.svg = None;
+    let is_asked = plain.about_quorums().is_some() || args.system.f.is_some();
     let is_alike = deployment.topology.nodes.iter().map(|node| &node.name).eq(&workload.node_names);
     let names_nodes = |text: &String| {
         let names = text.split_once('=').map_or("", |(_, names)| names);
@@ -346,7 +345,7 @@ fn of_model(
 /// follow an answer that says what survives.
 fn of_workload(
     args: &ExplainArgs,
-    workload: &RunSpec,
+    workload: &Workload,
     alone: bool,
 ) -> Result<(Option<Facts>, Value)> {
     let (config, promise) = (&workload.config, workload.promise());

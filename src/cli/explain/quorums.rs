@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::quorum::{
     Failures, Goal, Limits, NODES_MAX, Names, NodeProperties, NodeSet, Outcome, ReadFraction,
     ReadWriteSystem, Search, StrategyRequirements, Zone, quorum_size, search,
@@ -99,7 +98,7 @@ pub(super) struct SearchArgs {
     resilience: u32,
     /// Maximum number of quorum systems to try.
     #[arg(long, value_name = "COUNT", value_parser = crate::cli::number::number::<u64>, default_value_t = 20_000,
-          requires = "search", alias = quorate_harness::compat::names::MAX_TRIED)]
+          requires = "search")]
     max_tried: u64,
     /// Time limit of the search, such as 10s; the result then depends on the machine.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "search")]
@@ -248,7 +247,6 @@ impl SystemArgs {
 pub(super) fn named(names: &[String], option: &str) -> Result<Names> {
     if let [count] = names
         && !count.is_empty()
-        && !before_0_2()
         && count.bytes().all(|byte| byte.is_ascii_digit())
     {
         let count = count.parse().ok().filter(|count| (1..=NODES_MAX).contains(count));

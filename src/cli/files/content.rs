@@ -7,8 +7,8 @@ use std::path::Path;
 
 use quorate_checker::ReadOptions;
 use quorate_knowledge::databases::system_of_file;
-use quorate_runs::compat::outputs::is_reproduction;
 use quorate_runs::source::Source;
+use quorate_stored::workload::is_reproduction;
 use sha2::{Digest as _, Sha256};
 
 use super::Kind;

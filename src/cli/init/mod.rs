@@ -136,7 +136,7 @@ pub(super) fn init(args: &InitArgs) -> Result<Exit> {
     // Nothing is written that would not run. Containers without a URL are only known once they run.
     let file = File::parse(&paths[0], &workload)?;
     if subject.url().is_some() || file.location()?.is_none() {
-        file.to_spec()?;
+        file.resolve_to_run()?;
     }
     let has_gate = clusters.iter().any(|it| !it.0.is_single);
     let is_single = chosen.is_some_and(|it| it.is_single);

@@ -159,7 +159,7 @@ fn installed(name: &str, args: &InitArgs) -> Result<String> {
     );
     // Only some databases have such a campaign.
     if File::parse(Path::new(""), &format!("[system]\n{text}{varied}"))
-        .is_ok_and(|it| it.to_spec().is_ok())
+        .is_ok_and(|it| it.resolve_to_run().is_ok())
     {
         text += varied;
     }

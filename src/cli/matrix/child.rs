@@ -9,7 +9,7 @@ use std::{env, fs, thread};
 use clap::FromArgMatches as _;
 use quorate_harness::protocol::Object;
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 use quorate_runs::campaigns::compare::verdict::Compared;
 use quorate_runs::campaigns::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
 use quorate_runs::run::STAND_IN;
@@ -73,7 +73,7 @@ fn command(arguments: &str) -> anyhow::Result<Exit> {
 
 /// The command line compares no external programs, so this starts where it has chosen the rows.
 fn compare(path: &Path) -> anyhow::Result<Exit> {
-    let workload = File::parse(path, &fs::read_to_string(path)?)?.to_spec()?;
+    let workload = File::parse(path, &fs::read_to_string(path)?)?.resolve_to_run()?;
     let backend = Backend::Processes { program: "quorate".into(), scratch: ".".into() };
     let plan = Benchmark {
         scenarios: vec![Scenario::Healthy],
@@ -91,7 +91,7 @@ fn compare(path: &Path) -> anyhow::Result<Exit> {
 }
 
 /// The store whose name or number is the description of this workload.
-fn store(workload: &RunSpec) -> Box<dyn World> {
+fn store(workload: &Workload) -> Box<dyn World> {
     if let Some(store) = Flawed::named(&workload.about) {
         return Box::new(store);
     }

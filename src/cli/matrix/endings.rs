@@ -80,8 +80,7 @@ fn assert_agreement(Case { store, promise, clients, ending, code }: Case) -> usi
         );
         (code, files.chain([text]).collect::<Vec<_>>())
     };
-    let campaign =
-        call(ending, "torture w.toml --runs 1 --seed-from 1 --shrink-runs 0 --store night");
+    let campaign = call(ending, "torture w.toml --runs 1 --seed 1 --shrink-runs 0 --store night");
     // These stores are deterministic, so this repeats the run of the campaign.
     let of_campaign = only_entry(&dir.path().join("night/runs"));
     let command = format!("run {of_campaign}/workload.toml --seed 1 --store one");

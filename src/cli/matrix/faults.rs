@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::{env, fs};
 
 use quorate_harness::client::{Action, KnownError, Operation, Response, stored_value};
-use quorate_harness::nemesis::Change;
+use quorate_harness::nemesis::FaultAction;
 use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::{Completion, LiveError, Traffic, World, WorldError};
@@ -123,14 +123,15 @@ impl World for Flawed {
         );
     }
 
-    fn apply(&mut self, change: &Change) -> bool {
-        if let Change::Start(nodes) = change {
+    fn apply(&mut self, change: &FaultAction) -> bool {
+        if let FaultAction::Start(nodes) = change {
             for node in nodes {
                 self.restarted.insert(*node);
                 self.last_restart = Some((*node, self.now()));
             }
         }
-        matches!(change, Change::Kill { .. } | Change::Start(_)) && self.store.apply(change)
+        matches!(change, FaultAction::Kill { .. } | FaultAction::Start(_))
+            && self.store.apply(change)
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {

@@ -224,13 +224,13 @@ impl Pair<'_> {
             (false, Ending::Normal) if level.is_some() => FAIL,
             (false, _) => NO_PASS,
         };
-        self.judge(Ending::Normal, &format!("check {run} --condition {condition}"), right);
+        self.judge(Ending::Normal, &format!("check {run} --consistency {condition}"), right);
     }
 
     /// One shard of a campaign of two runs.
     fn torture(&mut self, ending: Ending, shard: u32) -> String {
         let store = format!("torture-{shard}-{ending:?}");
-        let options = "--runs 2 --seed-from 1 --shrink-runs 0 --time-limit 1h";
+        let options = "--runs 2 --seed 1 --shrink-runs 0 --time-limit 1h";
         let command = format!("torture w.toml {options} --shard {shard}/2 --store {store}");
         self.judge(ending, &command, self.guarantee.result(self.design(), ending));
         store

@@ -5,7 +5,7 @@ use std::fs;
 
 use quorate_checker::Datum;
 use quorate_harness::client::{Action, Operation, Response, Transaction, Version};
-use quorate_harness::nemesis::Change;
+use quorate_harness::nemesis::FaultAction;
 use quorate_harness::protocol::{Key, NodeId, Object, Value};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::world::{Completion, Traffic, World};
@@ -195,7 +195,7 @@ impl World for Journal {
         self.completions.push_back((self.now + 20 * MILLISECOND, Completion { process, response }));
     }
 
-    fn apply(&mut self, _: &Change) -> bool {
+    fn apply(&mut self, _: &FaultAction) -> bool {
         true
     }
 
@@ -242,7 +242,7 @@ fn wrong_results(store: usize, (workload, promise): (&str, &str)) -> Vec<String>
         let right = design.results(ending);
         judge(ending, &format!("run w.toml --seed 1 --store {ending:?}"), right);
         let campaign =
-            format!("torture w.toml --runs 1 --seed-from 1 --shrink-runs 0 --store t-{ending:?}");
+            format!("torture w.toml --runs 1 --seed 1 --shrink-runs 0 --store t-{ending:?}");
         judge(ending, &campaign, right);
         // `check` asks for more than the promise, so only its words can be wrong.
         let run =

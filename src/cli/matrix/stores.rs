@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_harness::client::{Action, Operation, Response, Version};
-use quorate_harness::nemesis::Change;
+use quorate_harness::nemesis::FaultAction;
 use quorate_harness::protocol::{Key, NodeId, Value};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::world::{Completion, Traffic, World};
@@ -289,10 +289,10 @@ impl World for Store {
         self.completions.insert((at, self.ops), Completion { process, response });
     }
 
-    fn apply(&mut self, change: &Change) -> bool {
+    fn apply(&mut self, change: &FaultAction) -> bool {
         match change {
-            Change::Kill { nodes, .. } => self.down.extend(nodes),
-            Change::Start(nodes) => {
+            FaultAction::Kill { nodes, .. } => self.down.extend(nodes),
+            FaultAction::Start(nodes) => {
                 self.down.retain(|node| !nodes.contains(node));
                 if self.design == Design::ForgetsOnRestart {
                     self.erase();

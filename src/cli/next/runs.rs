@@ -5,7 +5,7 @@ use quorate_harness::promise::{Condition, Hazards, keeps_acknowledged, promise};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_knowledge::databases::settings::DatabaseSettings;
-use quorate_knowledge::workloads::{Expectation, RunSpec, Target};
+use quorate_knowledge::workloads::{Expectation, Target, Workload};
 
 use super::{Next, Retyped};
 use crate::cli::Command;
@@ -18,7 +18,7 @@ const TRIES_MAX: usize = 6;
 /// A workload, with the command line that has tested it.
 #[derive(Clone)]
 pub(in crate::cli) struct Tested<'a> {
-    pub(in crate::cli) workload: &'a RunSpec,
+    pub(in crate::cli) workload: &'a Workload,
     pub(in crate::cli) line: Retyped,
 }
 
@@ -32,7 +32,7 @@ pub(in crate::cli) fn for_budget(line: &Retyped, budget: Budget) -> Option<Next>
 }
 
 /// What a workload expects, if its settings do not guarantee that.
-fn lacking(workload: &RunSpec) -> Option<&'static str> {
+fn lacking(workload: &Workload) -> Option<&'static str> {
     let condition = workload.promise().condition;
     let is_weak = match workload.clients.registers.object {
         Object::Register => condition != Condition::Linearizable,
@@ -61,7 +61,7 @@ fn resolved(line: &Retyped) -> Option<Resolved> {
 
 impl Tested<'_> {
     /// The modes of a real database that are enough, with as few changes as possible.
-    fn stronger_modes(&self, is_enough: &dyn Fn(&RunSpec) -> bool) -> Option<Retyped> {
+    fn stronger_modes(&self, is_enough: &dyn Fn(&Workload) -> bool) -> Option<Retyped> {
         let real = self.workload.real()?;
         let facts = real.system.facts();
         let is_strong = |(read, write): &(&'static str, &'static str)| {

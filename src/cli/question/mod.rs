@@ -10,7 +10,7 @@ use anyhow::{Context, Error, Result, bail};
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::cluster::{Deployment, Replication};
 use quorate_knowledge::explain::Options;
-use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{File, Overrides, Workload};
 
 use super::database::{DatabaseArgs, is_server_file};
 use super::workloads::load;
@@ -123,7 +123,7 @@ impl DatabaseArgs {
             warn_once(&format!(
                 "the simulation does not model {place}; requirements and `quorate explain` cover it"
             ));
-            let mut options = Options::of_run(&file.to_simulated_spec()?).context(NO_RULE)?;
+            let mut options = Options::of_run(&file.resolve()?).context(NO_RULE)?;
             self.add_places(&mut options);
             return Ok(Some(options));
         };
@@ -142,7 +142,7 @@ pub(super) fn model(options: &Options, file: &mut File) -> Result<(Deployment, V
     // Only a runbook gets the nodes without a replica.
     let nodes = file
         .has("runbook")
-        .then(|| file.to_simulated_spec().ok())
+        .then(|| file.resolve().ok())
         .flatten()
         .map_or(0, |workload| workload.config.n);
     let mut notes = deployment.notes.clone();
@@ -154,7 +154,7 @@ pub(super) fn model(options: &Options, file: &mut File) -> Result<(Deployment, V
 }
 
 /// The cluster of a run that no options of a database describe.
-pub(super) fn deployment_of(workload: &RunSpec) -> Result<Deployment> {
+pub(super) fn deployment_of(workload: &Workload) -> Result<Deployment> {
     Options::of_run(workload).context(NO_RULE)?.deployment().map_err(Error::msg)
 }
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Error, Result};
 use quorate_knowledge::explain::{Options, Requirements};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::{Required, cluster};
 use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
 use quorate_runs::judge::gate::Obstacle;
@@ -15,7 +15,7 @@ use crate::cli::output::{CiArgs, OutputArgs, completed};
 use crate::cli::vocabulary::Retyped;
 
 pub(in crate::cli) struct Test<'a> {
-    pub(in crate::cli) workload: &'a RunSpec,
+    pub(in crate::cli) workload: &'a Workload,
     /// The whole cluster, if the workload only has a part of it.
     pub(in crate::cli) cluster: Option<&'a Options>,
     pub(in crate::cli) required: Option<&'a Requirements>,

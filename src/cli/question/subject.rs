@@ -7,7 +7,7 @@ use quorate_harness::support::text::read;
 use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::databases::settings::System;
 use quorate_knowledge::explain::{Options, Question, is_deployment};
-use quorate_knowledge::workloads::{File, Overrides, RunSpec};
+use quorate_knowledge::workloads::{File, Overrides, Workload};
 
 use super::{NO_RULE, Sizes, model};
 use crate::cli::builtin::BuiltIn;
@@ -30,7 +30,7 @@ pub(in crate::cli) struct Subject {
     pub(in crate::cli) options: Option<Options>,
     pub(in crate::cli) question: Question,
     /// The run, if it is simulated or has a runbook.
-    pub(in crate::cli) workload: Option<RunSpec>,
+    pub(in crate::cli) workload: Option<Workload>,
 }
 
 impl Subject {
@@ -57,7 +57,7 @@ pub(in crate::cli) fn under_faults(nemesis: Option<&[String]>) -> Result<Questio
     let mut file = File::default();
     // This protocol can have every fault of the simulator. Each database then says which it can have.
     file.apply_overrides(Overrides { protocol: Some("lww".to_owned()), ..overrides(nemesis) });
-    Ok(Question::of(&file.to_simulated_spec()?))
+    Ok(Question::of(&file.resolve()?))
 }
 
 impl Given<'_> {
@@ -122,14 +122,14 @@ impl Given<'_> {
             model(options, &mut file)?;
         }
         file.apply_overrides(overrides(self.nemesis));
-        let workload = file.to_simulated_spec()?;
+        let workload = file.resolve()?;
         let options = described
             .map(|options| options.at_start_of(&workload))
             .or_else(|| self.cluster_of(&workload));
         Ok(Subject { options, question: Question::of(&workload), workload: Some(workload) })
     }
 
-    fn cluster_of(self, workload: &RunSpec) -> Option<Options> {
+    fn cluster_of(self, workload: &Workload) -> Option<Options> {
         let mut options = Options::of_run(workload)?;
         self.database.add_places(&mut options);
         Some(options)
@@ -142,7 +142,7 @@ impl Given<'_> {
         }
         let mut subject = self.of_database()?;
         if file.has_faults() && self.nemesis.is_none() {
-            subject.question = Question::of(&file.to_spec()?);
+            subject.question = Question::of(&file.resolve_to_run()?);
         }
         Ok(subject)
     }
@@ -173,19 +173,19 @@ impl Given<'_> {
         self.of_real(workload)
     }
 
-    fn real_run(self, mut file: File) -> Result<RunSpec> {
+    fn real_run(self, mut file: File) -> Result<Workload> {
         let DatabaseArgs { read, write, .. } = self.database.clone();
         self.database.without_places().set_up(&mut file)?;
         file.apply_overrides(Overrides { read, write, ..self.sizes.overrides()? });
         // Theory can assume faults that Quorate cannot inject into these servers, but a runbook has no others.
         file.apply_overrides(overrides(self.nemesis.filter(|_| file.has("runbook"))));
-        let workload = file.to_spec()?;
+        let workload = file.resolve_to_run()?;
         let of_server = workload.real().filter(|_| workload.own_server().is_some());
         refuse_lists(of_server.into_iter().flat_map(|real| &real.spec().settings))?;
         Ok(workload)
     }
 
-    fn of_real(self, workload: RunSpec) -> Result<Subject> {
+    fn of_real(self, workload: Workload) -> Result<Subject> {
         let has_runbook = workload.runbook().is_some();
         let question = if self.nemesis.is_some() && !has_runbook {
             under_faults(self.nemesis)?

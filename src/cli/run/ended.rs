@@ -8,13 +8,14 @@ use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::sentence;
 use quorate_harness::world::{LiveError, WorldKind};
 use quorate_knowledge::explain::Requirements;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_output::report::{
     Contexts, RunReport, TraceBuilder, VerdictFile, counted, entry, first_story, junit_of,
     last_faults, outcomes, stored_answer, wrap,
 };
 use quorate_output::view;
 use quorate_runs::answer::{Answer, Facts, PUBLISHED, Rank};
+use quorate_runs::evidence::RuleAnswer;
 use quorate_runs::judge::{Headline, Mark, checked_as};
 use quorate_runs::known_bugs::{Symptoms, resembled};
 use quorate_runs::life::Checked;
@@ -22,7 +23,6 @@ use quorate_runs::run::{Cut, Run};
 use quorate_runs::store::{RunDir, RunInfo};
 use quorate_runs::story::Story;
 use quorate_runs::support::extra;
-use quorate_runs::timing::RuleAnswer;
 use quorate_runs::trace::Trace;
 use std::path::Path;
 
@@ -34,7 +34,7 @@ use crate::cli::{Exit, failure_page, log, print, report, terminal};
 
 pub(super) struct Ended<'a> {
     pub(super) args: &'a RunArgs,
-    pub(super) workload: &'a RunSpec,
+    pub(super) workload: &'a Workload,
     pub(super) required: Option<&'a Requirements>,
     pub(super) dir: &'a RunDir,
     pub(super) info: &'a RunInfo,
@@ -50,7 +50,7 @@ impl Ended<'_> {
         let (story, contexts) =
             extra::attempt("explaining", || Ok(self.causes(checked, &trace))).unwrap_or_default();
         let mut answer = self.answer(checked, &verdict, story.as_ref(), &contexts);
-        let has_crash = checked.timing.service.store.has_excused_crash();
+        let has_crash = checked.evidence.has_excused_crash();
         let symptoms = Symptoms { has_crash, has_wrong_data: checked.grounds.is_bug };
         answer.facts.entries(Rank::Decides, PUBLISHED, &resembled(workload, dir.path(), symptoms));
         // Every later view of this run, such as its page, shows these facts.
@@ -270,7 +270,7 @@ impl Ended<'_> {
         contexts: &Contexts,
     ) -> Answer {
         let Self { args, workload, info, .. } = *self;
-        let timing = &checked.timing;
+        let (timing, evidence) = (&checked.timing, &checked.evidence);
         let report = RunReport {
             workload,
             seed: info.seed,
@@ -278,6 +278,7 @@ impl Ended<'_> {
             duration: checked.duration,
             traffic: checked.traffic,
             timing,
+            evidence,
             result: &checked.judged,
             caveats: &verdict.caveats,
             grounds: Some(&checked.grounds),
@@ -286,10 +287,10 @@ impl Ended<'_> {
             contexts,
         };
         let mut answer = report.answer();
-        if let Some(RuleAnswer::Valid(reason)) = &timing.service.store.rule {
+        if let Some(RuleAnswer::Valid(reason)) = &evidence.rule {
             let colon = if reason.is_empty() { "" } else { ": " };
             let mut lines = vec![format!("It finds nothing wrong{colon}{reason}.")];
-            lines.extend(timing.service.store.own_operations.iter().map(|(name, outcomes)| {
+            lines.extend(evidence.own_operations.iter().map(|(name, outcomes)| {
                 format!("`{name}` succeeded in {} of {} tries.", outcomes.succeeded, outcomes.sent)
             }));
             answer.facts.entry(Rank::Decides, "own rule", &lines.join(" "));
@@ -325,7 +326,7 @@ impl Ended<'_> {
 }
 
 /// Where a run is, and the command that repeats it.
-fn files(dir: &RunDir, info: &RunInfo, workload: &RunSpec) -> Facts {
+fn files(dir: &RunDir, info: &RunInfo, workload: &Workload) -> Facts {
     let (mut facts, page) = (Facts::default(), dir.file("report.html"));
     facts.code(Rank::Decides.only_if(!page.exists()), "run", &dir.path().to_string_lossy());
     if page.exists() {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use quorate_checker::{Budget, Verdict};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::world::WorldKind;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_runs::life::Observer;
 use quorate_runs::run::{self, GRACE, Run, Stage};
 
@@ -16,7 +16,7 @@ use crate::cli::progress::Progress;
 
 pub(super) struct Watch<'a> {
     args: &'a RunArgs,
-    workload: &'a RunSpec,
+    workload: &'a Workload,
     world: WorldKind,
     interrupt: Interrupt,
     notices: Receiver<String>,
@@ -33,7 +33,7 @@ pub(super) struct Watch<'a> {
 impl<'a> Watch<'a> {
     pub(super) fn begin(
         args: &'a RunArgs,
-        (workload, world): (&'a RunSpec, WorldKind),
+        (workload, world): (&'a Workload, WorldKind),
         interrupt: Interrupt,
         notices: Receiver<String>,
     ) -> Self {

@@ -44,7 +44,7 @@ pub(super) const OPTIONS: [(&str, &str); 27] = [
     ("write-consistency write-level write-cl write-quorum write-concern", "write"),
     ("min-isr min-in-sync min-in-sync-replicas", "min-insync"),
     ("tolerate survive fault-tolerance failed-nodes node-failures", "failures"),
-    ("lose-datacenter lose-datacentre lose-data-center lose-dc", "lose-data-centre"),
+    ("lose-datacenter lose-datacentre lose-data-center lose-dc lose-region", "lose-data-centre"),
     ("lose-zone lose-az", "lose-rack"),
     ("zones azs", "racks"),
     ("config repo repository path", "from"),

@@ -148,19 +148,19 @@ fn options_that_exist_stay_as_they_were_typed() {
 }
 
 #[test]
-fn command_lines_of_earlier_releases_are_not_translated() {
+fn valid_command_lines_are_not_translated() {
     let all = help::command();
     let mut lines = vec!["compare --like dynamo --r 1,2 --w all".to_owned()];
     // Later releases have the translation themselves.
     for release in ["dff405d", "7e51d23", "6f2761d"] {
-        let path = format!("{}/tests/compat/{release}/cases.json", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/tests/stored/{release}/cases.json", env!("CARGO_MANIFEST_DIR"));
         let cases: Vec<serde_json::Value> =
             serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
         let valid = cases.iter().filter(|case| case["exit"][0] != 254);
         lines.extend(valid.filter_map(|case| case["command"].as_str()).map(str::to_owned));
     }
     lines.retain(|line| all.clone().try_get_matches_from(arguments(line)).is_ok());
-    assert!(lines.len() > 200, "{}", lines.len());
+    assert!(lines.len() > 100, "{}", lines.len());
     for line in lines {
         assert_eq!(translated(&all, &line), line);
     }

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
@@ -152,7 +150,7 @@ impl Keyspace {
             tables.iter().any(is_unrepaired).then_some(("read_repair", "NONE")),
         ];
         let settings = settings.into_iter().flatten();
-        Some(updated!(Stored {
+        Some(Stored {
             name: self.name.clone(),
             replicas: Some(self.replicas()?),
             settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
@@ -160,7 +158,7 @@ impl Keyspace {
                 .then_some(Placement::Spread(Spread::Anywhere)),
             defaults: vec!["durable_writes", "read_repair"],
             ..Stored::default()
-        }))
+        })
     }
 }
 
@@ -184,14 +182,14 @@ pub(super) async fn describe(server: Endpoint) -> io::Result<View> {
         // Its `release_version` is that of the Cassandra that it imitates.
         let versions = session.select::<Version>("version FROM system.versions").await?;
         let version = versions.unwrap_or_default().pop().map(|row| row.version).unwrap_or_default();
-        updated!(View { rule: Some("scylla"), ..View::new(SCYLLA, &version, id) })
+        View { rule: Some("scylla"), ..View::new(SCYLLA, &version, id) }
     } else {
         let version = own.release_version.as_deref().unwrap_or_default();
-        updated!(View { rule: Some("cassandra"), ..View::new("Cassandra", version, id) })
+        View { rule: Some("cassandra"), ..View::new("Cassandra", version, id) }
     };
     // Many clusters have the default name, so only the members tell them apart.
     view.members = own.member().into_iter().chain(peers(&mut session).await?).collect();
-    view.members.stable_sort_by_key(|peer| {
+    view.members.sort_by_key(|peer| {
         (peer.node.region.clone(), peer.host.parse::<IpAddr>().ok(), peer.port)
     });
     add_settings(&mut session, &mut view).await?;
@@ -245,7 +243,7 @@ async fn add_datasets(
     needs_logins: bool,
 ) -> io::Result<()> {
     let mut keyspaces: Vec<Keyspace> = session.select("* FROM system_schema.keyspaces").await??;
-    keyspaces.stable_sort_by(|one, other| one.name.cmp(&other.name));
+    keyspaces.sort_by(|one, other| one.name.cmp(&other.name));
     // Without this column, reads always repair before they return.
     let tables: Vec<Table> = match session
         .select("keyspace_name, read_repair, gc_grace_seconds FROM system_schema.tables")
@@ -280,7 +278,7 @@ async fn add_datasets(
     let of_logins =
         keyspaces.iter().filter(|keyspace| needs_logins && keyspace.name == logins::KEYSPACE);
     view.dependencies.extend(of_logins.filter_map(|keyspace| {
-        Some(updated!(Stored { settings: given(logins::LEVELS), ..keyspace.stored(&[])? }))
+        Some(Stored { settings: given(logins::LEVELS), ..keyspace.stored(&[])? })
     }));
     for name in &skipped {
         let unknown =
@@ -292,10 +290,8 @@ async fn add_datasets(
     }
     if view.datasets.is_empty() {
         let nodes = Replicas::counted(view.members.iter().map(|peer| &peer.node.region));
-        view.datasets.push(updated!(Stored {
-            replicas: Some(nodes.usual().to_string()),
-            ..Stored::default()
-        }));
+        view.datasets
+            .push(Stored { replicas: Some(nodes.usual().to_string()), ..Stored::default() });
         let unknown = Unknown::opaque("the data has up to 3 replicas", "create the keyspace");
         view.knowledge.unknowns.push(unknown.stated());
         view.datasets[0].defaults = vec!["durable_writes", "read_repair"];
@@ -376,16 +372,13 @@ mod tests {
 
     #[test]
     fn the_weakest_setting_of_any_node_counts() {
-        let view = |sync: &str| {
-            updated!(View {
-                settings: [(SYNC.to_owned(), sync.to_owned())].into(),
-                datasets: vec![Stored::default()],
-                ..View::default()
-            })
+        let view = |sync: &str| View {
+            settings: [(SYNC.to_owned(), sync.to_owned())].into(),
+            datasets: vec![Stored::default()],
+            ..View::default()
         };
         let views = ["batch", "periodic", "group"].map(|sync| (String::new(), view(sync))).into();
-        let mut discovered =
-            updated!(Discovered { merged: view("batch"), views, ..Discovered::default() });
+        let mut discovered = Discovered { merged: view("batch"), views, ..Discovered::default() };
         conclude(&mut discovered);
         assert_eq!(discovered.merged.settings[SYNC], "periodic");
         assert_eq!(

@@ -1,7 +1,6 @@
 //! What the levels guarantee on a cluster with its settings.
 
 use quorate_harness::promise::{Condition, Promise, QuorumCondition};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::spec::{ClusterSpec, Tuning};
 use quorate_knowledge::cluster::view::Stored;
 use quorate_knowledge::databases::given;
@@ -146,11 +145,11 @@ pub(super) fn dataset(modes: Modes, spec: &ClusterSpec, nodes: usize) -> Option<
     let is_plain = !read.is_serial() && !write.is_serial() && write != Level::ANY;
     let levels = given(&[("read", read.name), ("write", write.name)]);
     (is_plain && (has_client_timestamps(spec) || super::replicas::avoids_ties(spec))).then(|| {
-        updated!(Stored {
+        Stored {
             replicas: Some(Replicas::of(spec, nodes).to_string()),
             settings: [levels, super::settings(spec)].concat(),
             ..Stored::default()
-        })
+        }
     })
 }
 

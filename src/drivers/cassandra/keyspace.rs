@@ -1,10 +1,10 @@
 //! The keyspace of the registers.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::{Cluster, MARK};
 
@@ -12,7 +12,7 @@ use super::CLIENTS;
 use super::describe::{Keyspace, is_scylla, keeps_snapshots};
 use super::error::{ServerError, UNAUTHORIZED};
 use super::level::Level;
-use super::replicas::{Replicas, has_simple_strategy};
+use super::replicas::Replicas;
 use super::session::Session;
 use crate::common::tuning::Changes;
 
@@ -76,7 +76,7 @@ pub(super) async fn alter(cluster: &Cluster, replicas: &Replicas) -> io::Result<
     let deadline = Instant::now() + AGREEMENT;
     // A node stores a change of the schema before it applies it, and only then gets the new version.
     loop {
-        let mut versions = SortedSet::new();
+        let mut versions = BTreeSet::new();
         for node in cluster.ids() {
             versions.insert(
                 open(cluster, node)
@@ -115,7 +115,7 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId, max_wait: Duration) 
     let replicas = Replicas::of(spec, cluster.nodes.len());
     replicas.check_levels(cluster.modes).map_err(io::Error::other)?;
     // The data centres of a server of the user are unknown.
-    let is_simple = has_simple_strategy(spec) || spec.server.is_some();
+    let is_simple = spec.server.is_some();
     let statement = if is_simple { simple_keyspace_statement } else { keyspace_statement };
     let (mut session, keyspace) = (open(cluster, node).await?, statement(&replicas));
     // Many versions of ScyllaDB have no lightweight transactions with tablets. Older ones lack the option, and a
@@ -189,11 +189,7 @@ async fn wait_for_table(cluster: &Cluster, deadline: Instant) -> io::Result<()> 
 /// How a node says that the keyspace is replicated. Fails unless that is what was asked for.
 pub(super) async fn replication(cluster: &Cluster, node: NodeId) -> io::Result<String> {
     let replicas = Replicas::of(cluster.spec(), cluster.nodes.len());
-    let (strategy, asked) = if has_simple_strategy(cluster.spec()) {
-        ("SimpleStrategy", replicas.total().to_string())
-    } else {
-        ("NetworkTopologyStrategy", replicas.to_string())
-    };
+    let (strategy, asked) = ("NetworkTopologyStrategy", replicas.to_string());
     let keyspace = find(cluster, node).await?;
     let found = keyspace
         .filter(|keyspace| keyspace.durable_writes)

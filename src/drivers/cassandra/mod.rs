@@ -22,12 +22,11 @@ use std::sync::Arc;
 
 use quorate_harness::promise::Promise;
 use quorate_harness::protocol::{NodeId, Object};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, Stored, View};
 use quorate_knowledge::databases::cassandra::upkeep::{HINT_WINDOW, milliseconds};
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Program, Scope, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
@@ -225,7 +224,7 @@ impl Health for Cassandra {
     }
 }
 
-impl Clients for Cassandra {
+impl NewClient for Cassandra {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<client::Client>::boxed(cluster)
     }
@@ -237,7 +236,7 @@ impl TestData for Cassandra {
     }
 
     fn dialect(&self) -> &'static Dialect {
-        &const { updated!(Dialect { schemes: &["scylla", "scylladb"], ..Dialect::PLAIN }) }
+        &const { Dialect { schemes: &["scylla", "scylladb"], ..Dialect::PLAIN } }
     }
 
     fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {

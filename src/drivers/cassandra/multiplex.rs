@@ -3,12 +3,12 @@
 //! Each client keeps one stream id. No id is given out twice, so a late response never answers another request.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::BytesMut;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::cluster::endpoint::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::{Notify, mpsc};
@@ -27,7 +27,7 @@ type Newest = Arc<tokio::sync::Mutex<std::sync::Weak<Connection>>>;
 
 thread_local! {
     /// Each thread has its own connections, since waking another thread costs more than a request.
-    static NEWEST: RefCell<SortedMap<SocketAddr, Newest>> = RefCell::default();
+    static NEWEST: RefCell<BTreeMap<SocketAddr, Newest>> = RefCell::default();
 }
 
 /// What the clients share with the task that carries their frames.

@@ -1,10 +1,9 @@
 //! How many replicas the registers have in each data centre, and which levels these allow.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::protocol::{Retries, Timestamps};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::Modes;
@@ -22,12 +21,12 @@ pub(super) const RETRIES: &str = "retries";
 
 /// A number of replicas, or of nodes, by data centre.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Replicas(pub(super) SortedMap<String, usize>);
+pub(super) struct Replicas(pub(super) BTreeMap<String, usize>);
 
 impl Replicas {
     /// The number of times that each data centre is named.
     pub(super) fn counted<'a>(centres: impl Iterator<Item = &'a String>) -> Self {
-        let mut counts = SortedMap::new();
+        let mut counts = BTreeMap::new();
         for centre in centres {
             let centre = if centre.is_empty() { USUAL_CENTRE } else { centre };
             *counts.entry(centre.to_owned()).or_default() += 1;
@@ -57,9 +56,6 @@ impl Replicas {
     pub(super) fn of(spec: &ClusterSpec, tested: usize) -> Self {
         let nodes = Self::nodes(spec, tested);
         match &spec.replicas[..] {
-            [] if has_simple_strategy(spec) => {
-                Self::counted(spec.nodes.iter().map(|node| &node.region))
-            }
             [] if spec.view().is_some() => nodes.usual(),
             [] => nodes,
             [(centre, count)] if centre.is_empty() => nodes.each(|_| usize::from(*count)),
@@ -92,12 +88,6 @@ impl fmt::Display for Replicas {
             self.0.iter().map(|(centre, count)| format!("{centre}={count}")).collect();
         f.write_str(&counts.join(","))
     }
-}
-
-/// Whether the keyspace is that of release 7e51d23, with `SimpleStrategy` and as many replicas as nodes are tested. Its
-/// local levels wait for a majority of all replicas, so it guarantees at least what a replica on each tested node does.
-pub(super) fn has_simple_strategy(spec: &ClusterSpec) -> bool {
-    before_0_2() && spec.replicas.is_empty() && spec.view().is_some()
 }
 
 /// Whether the replicas of the registers are in several data centres.
@@ -190,7 +180,6 @@ pub(super) fn check(modes: Modes, spec: &ClusterSpec, tested: usize) -> Result<(
 
 #[cfg(test)]
 pub(super) mod tests {
-    use quorate_harness::updated;
     use quorate_knowledge::cluster::view::{Discovered, Peer, View};
 
     use super::*;
@@ -209,7 +198,7 @@ pub(super) mod tests {
                 .map(|(centre, count)| ((*centre).to_owned(), *count))
                 .collect(),
             nodes: merged.members.iter().map(|peer| peer.node.clone()).collect(),
-            discovered: Some(updated!(Discovered { merged, ..Discovered::default() })),
+            discovered: Some(Discovered { merged, ..Discovered::default() }),
             ..ClusterSpec::default()
         }
     }

@@ -1,15 +1,15 @@
 //! Which nodes hold a key, as a token-aware driver works it out.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
 use quorate_harness::protocol::{NodeId, NodeSet};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::databases::live::{Cluster, KeyReplicas, Pending};
 use serde::Deserialize;
 
 use super::keyspace::open;
-use super::replicas::{Replicas, has_simple_strategy};
+use super::replicas::Replicas;
 
 const COLUMNS: &str = "host_id, data_center, rack, tokens";
 
@@ -24,7 +24,7 @@ struct Owner {
 
 pub(crate) fn key_replicas(cluster: &Arc<Cluster>) -> Pending<Result<KeyReplicas, String>> {
     super::request(cluster, |cluster| async move {
-        if has_simple_strategy(cluster.spec()) || cluster.spec().server.is_some() {
+        if cluster.spec().server.is_some() {
             return Err(io::Error::other(
                 "the keyspace has SimpleStrategy; expected NetworkTopologyStrategy",
             ));
@@ -100,7 +100,7 @@ fn in_centre(
     count: usize,
 ) -> Vec<usize> {
     let is_there = |owner: &Owner| owner.data_center.as_deref() == Some(centre);
-    let mut unused_racks: SortedSet<_> =
+    let mut unused_racks: BTreeSet<_> =
         owners.iter().filter(|owner| is_there(owner)).map(|owner| &owner.rack).collect();
     let mut chosen = Vec::new();
     for place in clockwise.filter(|place| is_there(&owners[*place])) {

@@ -15,7 +15,7 @@ use quorate_harness::protocol::{Key, NodeId, Object};
 use quorate_knowledge::cluster::http::{Answer, Http, NoAnswer};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+    Admission, Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -230,7 +230,7 @@ impl Admission for Ceph {
     }
 }
 
-impl Clients for Ceph {
+impl NewClient for Ceph {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(CephClient { cluster: Arc::clone(cluster), http: Http::default() })
     }

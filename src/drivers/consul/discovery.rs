@@ -3,8 +3,6 @@
 use std::io::{self, ErrorKind};
 
 use hyper::Request;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Peer, View};
 use quorate_knowledge::topology::Role;
@@ -70,14 +68,14 @@ fn view(own: &Json, gossip: &Json, raft: &Json, voters: &Json) -> View {
         let member = members.find(|member| raft_address(member).as_ref() == Some(&address));
         let name = member.map_or(name, |member| text(&member["Name"])).replace("(unknown)", "");
         // Servers do not advertise the port of their HTTP interface.
-        let mut peer = updated!(Peer { port: None, ..Peer::new(&address, &name, &address) });
+        let mut peer = Peer { port: None, ..Peer::new(&address, &name, &address) };
         peer.is_up = member.map(|member| member["Status"] == ALIVE);
         if !votes {
             peer.node.roles = vec![Role::Learner];
         }
         view.members.push(peer);
     }
-    view.members.stable_sort_by(|one, other| one.node.name.cmp(&other.node.name));
+    view.members.sort_by(|one, other| one.node.name.cmp(&other.node.name));
     for (answer, note) in [
         (own, "The version is unknown, since the token lacks agent:read."),
         (raft, "Servers without a vote are unknown, since the token lacks operator:read."),

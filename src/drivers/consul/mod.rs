@@ -15,15 +15,13 @@ use quorate_harness::client::{
 };
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Key, NodeId, Object, Value};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::full::quoting_lack_of_room;
 use quorate_knowledge::cluster::http::{Answer, Http, NoAnswer};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{View, host_and_port};
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
@@ -233,7 +231,7 @@ impl Health for Consul {
     }
 }
 
-impl Clients for Consul {
+impl NewClient for Consul {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let http = log_in(&cluster.node(0).endpoint(CLIENTS));
         AnyClient::new(ConsulClient { cluster: Arc::clone(cluster), http })
@@ -247,7 +245,7 @@ impl TestData for Consul {
 
     fn dialect(&self) -> &'static Dialect {
         &const {
-            updated!(Dialect {
+            Dialect {
                 variables: &[
                     ("CONSUL_HTTP_TOKEN", "password"),
                     ("CONSUL_HTTP_SSL", "tls"),
@@ -257,7 +255,7 @@ impl TestData for Consul {
                 ],
                 has_tokens: true,
                 ..Dialect::PLAIN
-            })
+            }
         }
     }
 
@@ -322,7 +320,7 @@ async fn remove_registers(server: Endpoint, removed: Removed) -> Result<(), Stri
         return ask_at(server, Method::DELETE, "?recurse").await.map(drop);
     }
     // The mark has the longest name, and must be removed last.
-    registers.stable_sort_by_key(String::len);
+    registers.sort_by_key(String::len);
     for name in registers {
         ask_at(server.clone(), Method::DELETE, &name).await?;
         removed.add_page(1);

@@ -4,8 +4,6 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use hyper::Request;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::Impairment;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::http::{Answer, Http};
@@ -74,7 +72,7 @@ fn add_health(view: &mut View, status: &Json, health: &Json) {
         view.isolation = Some("it answers, but is not in touch with a leader".to_owned());
         impairments.push(Impairment::NoLeader("no member is in touch with a leader".to_owned()));
     }
-    view.datasets = vec![updated!(Stored { impairments, ..Stored::default() })];
+    view.datasets = vec![Stored { impairments, ..Stored::default() }];
 }
 
 /// The document of a response, or an error that says what is missing.
@@ -132,7 +130,7 @@ fn view(version: &str, status: &Json, list: &Json) -> View {
         }
         view.members.push(peer);
     }
-    view.members.stable_sort_by(|one, other| one.node.name.cmp(&other.node.name));
+    view.members.sort_by(|one, other| one.node.name.cmp(&other.node.name));
     view
 }
 

@@ -19,13 +19,12 @@ use quorate_harness::client::{
 };
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Key, NodeId, Object, Value};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::{Endpoint, Login};
 use quorate_knowledge::cluster::http::{Answer, Http, NoAnswer};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::View;
 use quorate_knowledge::databases::live::capabilities::{
-    Admission, Clients, Done, Facts, Guarantees, Health, Lifecycle, Members,
+    Admission, Done, Facts, Guarantees, Health, Lifecycle, Members, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::room::{Gauge, Volume};
@@ -208,7 +207,7 @@ impl Admission for Etcd {
     }
 }
 
-impl Clients for Etcd {
+impl NewClient for Etcd {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(EtcdClient { cluster: Arc::clone(cluster), http: None })
     }
@@ -221,7 +220,7 @@ impl TestData for Etcd {
 
     fn dialect(&self) -> &'static Dialect {
         &const {
-            updated!(Dialect {
+            Dialect {
                 variables: &[
                     ("ETCDCTL_PASSWORD", "password"),
                     ("ETCDCTL_INSECURE_TRANSPORT", "plaintext"),
@@ -230,7 +229,7 @@ impl TestData for Etcd {
                     ("ETCDCTL_KEY", "sslkey"),
                 ],
                 ..Dialect::PLAIN
-            })
+            }
         }
     }
 

@@ -3,7 +3,6 @@
 use std::io;
 use std::net::SocketAddr;
 
-use quorate_harness::updated;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
 use quorate_knowledge::topology::Role;
 
@@ -63,8 +62,7 @@ fn view(server: &Variables, status: &Variables, at: SocketAddr) -> View {
     if status.get("wsrep_cluster_status") != "Primary" {
         // It only knows the nodes on its own side, so the others are looked for where it would join them.
         view.members.iter_mut().for_each(|peer| peer.is_up = Some(false));
-        view.members
-            .extend(configured.iter().map(|at| updated!(Peer { port: None, ..Peer::lead(at) })));
+        view.members.extend(configured.iter().map(|at| Peer { port: None, ..Peer::lead(at) }));
     } else if configured.len() > view.members.len() {
         view.notes.push(format!(
             "wsrep_cluster_address names {} nodes, but the cluster has {} at present, and only those count for its quorum.",
@@ -154,7 +152,7 @@ pub(crate) fn conclude(Discovered { merged, views, .. }: &mut Discovered) {
     ];
     let settings =
         settings.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into())));
-    merged.datasets = vec![updated!(Stored { settings: settings.collect(), ..Stored::default() })];
+    merged.datasets = vec![Stored { settings: settings.collect(), ..Stored::default() }];
     merged.read = is_synced.then_some(SYNC);
     // The sessions of a run have a value of their own.
     if let Some(mask) = merged.settings.remove(SYNC_WAIT) {
@@ -221,7 +219,7 @@ mod tests {
         let concluded = |other: View| {
             let views = vec![("a".to_owned(), of("7", "1")), ("b".to_owned(), other)];
             let mut discovered =
-                updated!(Discovered { merged: of("7", "1"), views, ..Discovered::default() });
+                Discovered { merged: of("7", "1"), views, ..Discovered::default() };
             conclude(&mut discovered);
             (discovered.merged.read, discovered.merged.settings[FLUSH].clone())
         };

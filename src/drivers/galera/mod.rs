@@ -14,7 +14,7 @@ use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::NodeId;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+    Admission, Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{IsolationMode, Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -252,7 +252,7 @@ impl Admission for Galera {
     }
 }
 
-impl Clients for Galera {
+impl NewClient for Galera {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Session>::boxed(cluster)
     }

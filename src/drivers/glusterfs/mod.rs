@@ -17,7 +17,7 @@ use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{NodeId, Object};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -196,7 +196,7 @@ impl Health for GlusterFs {
     }
 }
 
-impl Clients for GlusterFs {
+impl NewClient for GlusterFs {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(GlusterClient { cluster: Arc::clone(cluster) })
     }

@@ -15,7 +15,7 @@ use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{NodeId, Object, Value};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
@@ -220,7 +220,7 @@ impl Health for HBase {
     }
 }
 
-impl Clients for HBase {
+impl NewClient for HBase {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(HBaseClient { cluster: Arc::clone(cluster), open: None })
     }

@@ -15,7 +15,7 @@ use quorate_harness::protocol::{Key, NodeId, Object, Value};
 use quorate_knowledge::cluster::http::{Answer, Http, NoAnswer};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
@@ -191,7 +191,7 @@ impl Health for Hdfs {
     }
 }
 
-impl Clients for Hdfs {
+impl NewClient for Hdfs {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(HdfsClient { cluster: Arc::clone(cluster), open: None })
     }

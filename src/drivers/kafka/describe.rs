@@ -1,5 +1,6 @@
 //! What a broker reports about its cluster: brokers, controllers, defaults and topics.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,10 +13,7 @@ use kafka_protocol::messages::{
     BrokerId, DescribeClusterRequest, DescribeQuorumRequest, MetadataResponse,
 };
 use kafka_protocol::protocol::StrBytes;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::abridged;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Peer, Stored, View};
 use quorate_knowledge::cluster::{Impairment, Knowledge, Unknown};
@@ -55,7 +53,7 @@ const RELEASES: [(i16, &str); 12] = [
 ];
 const LEVEL_MAX: i16 = 33;
 
-type Members = SortedMap<BrokerId, Peer>;
+type Members = BTreeMap<BrokerId, Peer>;
 
 pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     let mut session = login::open(to.clone()).await?;
@@ -127,11 +125,11 @@ fn assume_topic(view: &mut View) {
         None => "on all brokers with min.insync.replicas=1",
     };
     view.notes.push(format!("No topic is readable, so `explain` assumes one {assumed}, unless --rf or --min-insync is given."));
-    view.datasets.push(updated!(Stored {
+    view.datasets.push(Stored {
         replicas,
         settings: settings.into_iter().collect(),
         ..Stored::default()
-    }));
+    });
 }
 
 /// Brokers do not tell their release. They run at least that of `metadata.version`, which operators raise after an
@@ -241,7 +239,7 @@ async fn topic_settings<'a>(
         !name_of(topic).starts_with(PREFIX) && !topic.partitions.is_empty()
     };
     let mut users: Vec<_> = known.topics.iter().filter(is_users).collect();
-    users.stable_sort_by_key(|topic| name_of(topic));
+    users.sort_by_key(|topic| name_of(topic));
     let names: Vec<String> = users.iter().map(|topic| name_of(topic).to_owned()).collect();
     let mut all =
         topics::configs(session, TOPIC, &names, &[MIN_INSYNC, UNCLEAN_ELECTIONS, FLUSH]).await?;
@@ -287,10 +285,10 @@ fn dataset(
         set
     };
     let mut partitions: Vec<_> = topic.partitions.iter().collect();
-    partitions.stable_sort_by_key(|one| one.partition_index);
+    partitions.sort_by_key(|one| one.partition_index);
     let leaderless = partitions.iter().find(|one| one.leader_id.0 < 0);
     let leaderless = leaderless.map(|one| format!("{name}-{} has no leader", one.partition_index));
-    updated!(Stored {
+    Stored {
         name: name.to_owned(),
         replicas: partitions
             .iter()
@@ -301,7 +299,7 @@ fn dataset(
         placement: Some(Placement::Listed(partitions.iter().map(set).collect())),
         impairments: Vec::from_iter(leaderless.map(Impairment::NoService)),
         ..Stored::default()
-    })
+    }
 }
 
 /// Adds the controllers that their leader names, or else those that the broker is configured with.

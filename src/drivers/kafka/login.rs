@@ -1,14 +1,13 @@
 //! Logs in with SASL: PLAIN or SCRAM.
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::{Endpoint, Login, exposed_password};
 use quorate_knowledge::databases::live::{Dialect, UrlOption};
 
@@ -18,13 +17,13 @@ use crate::common::scram::{Hash, Scram};
 /// The mechanisms, in the order in which they are tried. The last one sends the password itself.
 const MECHANISMS: [&str; 3] = [Hash::Sha512.mechanism(), Hash::Sha256.mechanism(), "PLAIN"];
 
-pub(super) const DIALECT: Dialect = updated!(Dialect {
+pub(super) const DIALECT: Dialect = Dialect {
     options: &[
         UrlOption::new("mechanism", &MECHANISMS),
         UrlOption::new("sasl.mechanism", &MECHANISMS),
     ],
     ..Dialect::PLAIN
-});
+};
 
 const UNSUPPORTED_MECHANISM: i16 = 33;
 /// The error code of a listener without SASL.
@@ -32,7 +31,7 @@ const ILLEGAL_STATE: i16 = 34;
 const AUTHENTICATION_FAILED: i16 = 58;
 
 /// The mechanism that has worked for each listener and user. Every other attempt costs a connection, and brokers log it.
-static WORKING: Mutex<SortedMap<(SocketAddr, String), &str>> = Mutex::new(SortedMap::new());
+static WORKING: Mutex<BTreeMap<(SocketAddr, String), &str>> = Mutex::new(BTreeMap::new());
 
 /// How an attempt has ended.
 enum Attempt {

@@ -25,7 +25,7 @@ use quorate_harness::support::wording::list;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, View};
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
@@ -216,7 +216,7 @@ impl Health for Kafka {
     }
 }
 
-impl Clients for Kafka {
+impl NewClient for Kafka {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<client::Open>::boxed(cluster)
     }

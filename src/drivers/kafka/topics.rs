@@ -15,8 +15,6 @@ use kafka_protocol::messages::{
     MetadataResponse,
 };
 use quorate_harness::protocol::Key;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::{Cluster, is_numbered};
@@ -83,7 +81,7 @@ pub(super) async fn configs(
     kind: i8,
     names: &[String],
     keys: &[&str],
-) -> io::Result<SortedMap<String, Configs>> {
+) -> io::Result<BTreeMap<String, Configs>> {
     let resource = DescribeConfigsResource::default()
         .with_resource_type(kind)
         .with_configuration_keys(Some(keys.iter().map(|key| text(key)).collect()));
@@ -187,14 +185,14 @@ fn tested(spec: &ClusterSpec) -> Option<Vec<BrokerId>> {
 
 /// The replicas of a log, its leader first. Like Kafka, this spreads leaders over brokers, and replicas over racks.
 fn assign(mut brokers: Vec<MetadataResponseBroker>, key: Key, replicas: usize) -> Vec<BrokerId> {
-    brokers.stable_sort_by_key(|broker| broker.node_id);
+    brokers.sort_by_key(|broker| broker.node_id);
     let first = key as usize % brokers.len().max(1);
     brokers.rotate_left(first);
     let mut order: Vec<(usize, &MetadataResponseBroker)> = Vec::new();
     for broker in &brokers {
         order.push((order.iter().filter(|(_, other)| other.rack == broker.rack).count(), broker));
     }
-    order.stable_sort_by_key(|(before_in_rack, _)| *before_in_rack);
+    order.sort_by_key(|(before_in_rack, _)| *before_in_rack);
     order.into_iter().take(replicas).map(|(_, broker)| broker.node_id).collect()
 }
 

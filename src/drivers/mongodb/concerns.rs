@@ -214,7 +214,6 @@ impl Concerns<'_> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::updated;
     use quorate_knowledge::cluster::view::{Discovered, Peer, View};
 
     use super::*;
@@ -256,8 +255,8 @@ mod tests {
     #[test]
     fn what_the_user_may_not_read_is_not_relied_on() {
         let members = vec![Peer::new("", "", "a"); 3];
-        let merged = updated!(View { members, is_partial: true, ..View::default() });
-        let discovered = Some(updated!(Discovered { merged, ..Discovered::default() }));
+        let merged = View { members, is_partial: true, ..View::default() };
+        let discovered = Some(Discovered { merged, ..Discovered::default() });
         let ordinary = ClusterSpec { discovered: discovered.clone(), ..ClusterSpec::default() };
         assert_eq!(of(MAJORITY, &ordinary).write_concern(), doc! { "w": MAJORITY, "j": true });
         assert_eq!(of(MAJORITY, &ordinary).promise().condition, Condition::Linearizable);

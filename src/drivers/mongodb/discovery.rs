@@ -4,7 +4,6 @@ use std::io::{self, ErrorKind};
 use std::time::{Duration, Instant};
 
 use bson::{Bson, Document, Timestamp, doc};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::MILLISECOND;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
@@ -130,7 +129,7 @@ impl Replies {
         let mut view = View::new("MongoDB", &self.version, text(hello, "me"));
         // Many sets have the same name, and their identifier is only in the configuration.
         let mut hosts: Vec<&str> = texts(hello, "hosts").collect();
-        hosts.stable_sort();
+        hosts.sort_unstable();
         view.cluster = format!("{name}/{}", hosts.join(","));
         view.rule = Some(FACTS.name);
         view.settings.insert("replicaSet".to_owned(), name.to_owned());
@@ -297,7 +296,6 @@ fn keep_if_complete(view: &mut View, what: &str, zone: fn(&mut Node) -> &mut Str
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::updated;
 
     use super::*;
 
@@ -319,7 +317,7 @@ mod tests {
         assert_eq!((&view.members[2].host[..], view.members[2].port), ("::1", Some(2)));
         assert_eq!(view.members[0].node.region, "eu");
         assert!(view.is_partial && view.write.is_none());
-        let mut discovered = updated!(Discovered { merged: view, ..Discovered::default() });
+        let mut discovered = Discovered { merged: view, ..Discovered::default() };
         conclude(&mut discovered);
         assert_eq!(discovered.merged.members[0].node.region, "");
     }

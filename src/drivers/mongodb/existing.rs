@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bson::{Document, doc};
 use quorate_harness::protocol::NodeId;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, View};
 use quorate_knowledge::databases::live::room::Gauge;
@@ -22,7 +21,7 @@ const COLLECTION_EXISTS: i64 = 48;
 const DUPLICATE_KEY: i64 = 11000;
 const BOOLEAN: &[&str] = &["true", "false"];
 
-const DIALECT: Dialect = updated!(Dialect {
+const DIALECT: Dialect = Dialect {
     path: Some("database"),
     options: &[
         UrlOption::new("replicaSet", &[]),
@@ -45,7 +44,7 @@ const DIALECT: Dialect = updated!(Dialect {
         UrlOption::new("minPoolSize", &[]),
     ],
     ..Dialect::PLAIN
-});
+};
 
 impl TestData for MongoDb {
     fn port(&self) -> u16 {

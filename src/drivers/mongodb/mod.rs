@@ -22,7 +22,7 @@ use quorate_harness::protocol::{NodeId, Object};
 use quorate_knowledge::cluster::endpoint::{Access, Endpoint};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, Scope, Setting, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -208,7 +208,7 @@ impl Health for MongoDb {
     }
 }
 
-impl Clients for MongoDb {
+impl NewClient for MongoDb {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(client::Registers::new(cluster))
     }

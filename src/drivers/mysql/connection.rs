@@ -1,5 +1,6 @@
 //! A connection to one server. `mysql_common` encodes and decodes the packets.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::{fmt, io};
 
@@ -15,7 +16,6 @@ use mysql_common::proto::{Binary, MySerialize, Text};
 use mysql_common::row::RowDeserializer;
 use mysql_common::value::ServerSide;
 use mysql_common::{Row, Value};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::cluster::endpoint::{Endpoint, Stream};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -36,7 +36,7 @@ pub(crate) struct Connection {
     codec: PacketCodec,
     input: BytesMut,
     /// The identifiers of the prepared statements, by their text.
-    prepared: SortedMap<String, u32>,
+    prepared: BTreeMap<String, u32>,
 }
 
 /// The result of a statement.
@@ -129,7 +129,7 @@ impl Connection {
         let mut codec = PacketCodec::default();
         codec.max_allowed_packet = PACKET_BYTES_MAX as usize;
         let stream = Box::new(to.connect_plainly().await?);
-        Ok(Self { stream, codec, input: BytesMut::new(), prepared: SortedMap::new() })
+        Ok(Self { stream, codec, input: BytesMut::new(), prepared: BTreeMap::new() })
     }
 
     /// Goes on with TLS.

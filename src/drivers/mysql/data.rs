@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_harness::protocol::NodeId;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::view::{Discovered, View};
 use quorate_knowledge::databases::live::{
     Cluster, Dialect, MARK, Pending, Removed, System, TestData,
@@ -162,12 +161,12 @@ impl TestData for Registers {
 
     fn dialect(&self) -> &'static Dialect {
         &const {
-            updated!(Dialect {
+            Dialect {
                 schemes: &["mysql", "mariadb"],
                 path: Some("database"),
                 variables: &[("MYSQL_PWD", "password")],
                 ..Dialect::PLAIN
-            })
+            }
         }
     }
 

@@ -1,10 +1,9 @@
 //! What a server reports about itself, its source and its replicas.
 
+use std::collections::BTreeSet;
 use std::io;
 
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{Nanos, SECOND};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, Peer, View, host_and_port};
@@ -25,15 +24,14 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     let mut connection = Connection::open(&to).await?;
     let server = Variables::of(&mut connection, "SHOW GLOBAL VARIABLES").await?;
     let (product, version) = server.product();
-    let usual =
-        updated!(View { variant: Some(FACTS.name), ..View::new(product, version, &server.id()) });
+    let usual = View { variant: Some(FACTS.name), ..View::new(product, version, &server.id()) };
     let mut view = match server.kind() {
         Kind::Galera => galera::describe(&mut connection, &server, to.address).await?,
         Kind::Source => replicated(&mut connection, &server, usual).await?,
         Kind::Group => in_group(server::group(&mut connection).await?, &server, usual),
         // Its servers are alike, and may even share their identifier.
         Kind::Distributed => {
-            updated!(View { own: String::new(), is_partial: true, read: Some(LOCAL), ..usual })
+            View { own: String::new(), is_partial: true, read: Some(LOCAL), ..usual }
         }
     };
     if to.access.path.is_empty()
@@ -101,7 +99,7 @@ fn source(channel: &Record) -> Peer {
     let uuid = channel.named(&["Source_UUID", "Master_UUID"]);
     let id = server::id(uuid, channel.named(&["Master_Server_Id"]));
     let port = channel.named(&["Source_Port", "Master_Port"]).parse().ok();
-    updated!(Peer { port, ..Peer::new(&id, "", channel.named(&["Source_Host", "Master_Host"])) })
+    Peer { port, ..Peer::new(&id, "", channel.named(&["Source_Host", "Master_Host"])) }
 }
 
 /// The replicas that are connected; `None` if the user may not see where they are.
@@ -128,24 +126,20 @@ async fn replicas(
 
 fn replica(row: &Record) -> Peer {
     let id = server::id(row.named(&["Replica_UUID", "Slave_UUID"]), row.named(&["Server_id"]));
-    updated!(Peer {
-        port: row.named(&["Port"]).parse().ok(),
-        ..Peer::new(&id, "", row.named(&["Host"]))
-    })
+    Peer { port: row.named(&["Port"]).parse().ok(), ..Peer::new(&id, "", row.named(&["Host"])) }
 }
 
 /// The replicas at the hosts of the threads that send the binary log. Nothing tells which thread serves which replica.
 fn locate(threads: &[Record], registered: Vec<Peer>) -> Vec<Peer> {
     let dumps = threads.iter().filter(|row| row.named(&["Command"]).starts_with("Binlog Dump"));
-    let hosts: SortedSet<&str> = dumps.map(|row| client_host(row.named(&["Host"]))).collect();
+    let hosts: BTreeSet<&str> = dumps.map(|row| client_host(row.named(&["Host"]))).collect();
     if let (Some(host), 1, false) = (hosts.first(), hosts.len(), registered.is_empty()) {
-        let at_host =
-            |peer: Peer| updated!(Peer { port: peer.port, ..Peer::new(&peer.id, "", host) });
+        let at_host = |peer: Peer| Peer { port: peer.port, ..Peer::new(&peer.id, "", host) };
         return registered.into_iter().map(at_host).collect();
     }
-    let ports: SortedSet<Option<u16>> = registered.iter().map(|peer| peer.port).collect();
+    let ports: BTreeSet<Option<u16>> = registered.iter().map(|peer| peer.port).collect();
     let port = ports.first().copied().flatten().filter(|_| ports.len() == 1);
-    hosts.into_iter().map(|host| updated!(Peer { port, ..Peer::lead(host) })).collect()
+    hosts.into_iter().map(|host| Peer { port, ..Peer::lead(host) }).collect()
 }
 
 /// The host in `HOST:PORT`, where an address of IPv6 may have no brackets.

@@ -20,7 +20,7 @@ use quorate_checker::Isolation;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::NodeId;
 use quorate_knowledge::cluster::spec::ClusterSpec;
-use quorate_knowledge::databases::live::capabilities::{Clients, Facts, Guarantees, Health};
+use quorate_knowledge::databases::live::capabilities::{Facts, Guarantees, Health, NewClient};
 use quorate_knowledge::databases::live::facts::{IsolationMode, Mode, SystemInfo};
 use quorate_knowledge::databases::live::{
     AnyClient, Cluster, DataLossHazard, Modes, Pending, Role,
@@ -213,7 +213,7 @@ impl Health for MySql {
     }
 }
 
-impl Clients for MySql {
+impl NewClient for MySql {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Session>::boxed(cluster)
     }
@@ -221,7 +221,6 @@ impl Clients for MySql {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::updated;
     use quorate_knowledge::cluster::view::{Discovered, View};
     use quorate_knowledge::topology::Node;
 
@@ -229,15 +228,14 @@ mod tests {
 
     /// The first `sources` of so many nodes accept writes.
     fn spec(product: &str, sources: usize, nodes: usize, flush: &str) -> ClusterSpec {
-        let mut merged =
-            updated!(View { variant: Some(FACTS.name), ..View::new(product, "1", "") });
+        let mut merged = View { variant: Some(FACTS.name), ..View::new(product, "1", "") };
         merged.settings.insert(FLUSH.to_owned(), flush.to_owned());
         let node = |place: usize| {
             let mut node = Node::new(format!("n{place}"));
             node.roles.extend((place < sources).then_some(topology::Role::Primary));
             node
         };
-        let discovered = Some(updated!(Discovered { merged, ..Discovered::default() }));
+        let discovered = Some(Discovered { merged, ..Discovered::default() });
         ClusterSpec { nodes: (0..nodes).map(node).collect(), discovered, ..ClusterSpec::default() }
     }
 

@@ -4,11 +4,10 @@
 //! request for the statistics of the account. A server that is down only shows in the streams that it holds, and at the
 //! monitoring port, which also has the interval of syncs.
 
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use quorate_harness::support::sorted::SortedSet;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
 use quorate_knowledge::cluster::{Impairment, Unknown};
@@ -90,24 +89,24 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     if !view.cluster.is_empty() {
         let mut groups: Vec<&Json> = streams.iter().map(|stream| &stream["cluster"]).collect();
         groups.push(&status["meta_cluster"]);
-        let known: SortedSet<&str> = groups.into_iter().flat_map(servers).collect();
+        let known: BTreeSet<&str> = groups.into_iter().flat_map(servers).collect();
         view.is_partial = known.is_empty();
         let up = up(&to, &known).await;
-        let all: SortedSet<&str> = up.iter().flatten().map(String::as_str).chain(known).collect();
+        let all: BTreeSet<&str> = up.iter().flatten().map(String::as_str).chain(known).collect();
         for name in all.into_iter().filter(|name| *name != view.own) {
             let is_up = up.as_ref().map(|up| up.contains(name));
-            view.members.push(updated!(Peer { is_up, ..Peer::new(name, name, "") }));
+            view.members.push(Peer { is_up, ..Peer::new(name, name, "") });
         }
     }
     view.datasets = streams.iter().map(|stream| stored(stream, &view.members)).collect();
     view.datasets.extend(silent.into_iter().filter(|name| name != STREAM).map(|name| {
-        updated!(Stored {
+        Stored {
             name,
             // Its configuration is unknown, and no number of replicas would help.
             replicas: Some("1".to_owned()),
             impairments: vec![Impairment::NoService("the stream does not answer".to_owned())],
             ..Stored::default()
-        })
+        }
     }));
     view.members.extend(items(&info["connect_urls"]).filter_map(Json::as_str).map(Peer::lead));
     Ok(view)
@@ -167,7 +166,7 @@ async fn list(
         let offline = page["offline"].as_object().into_iter().flat_map(|all| all.keys());
         let missing =
             items(&page["missing"]).filter_map(Json::as_str).chain(offline.map(String::as_str));
-        silent.extend(missing.collect::<SortedSet<_>>().into_iter().map(str::to_owned));
+        silent.extend(missing.collect::<BTreeSet<_>>().into_iter().map(str::to_owned));
         offset += page["limit"].as_u64().unwrap_or_default().max(1);
         if offset >= page["total"].as_u64().unwrap_or_default() {
             return Ok(());
@@ -176,8 +175,8 @@ async fn list(
 }
 
 /// The names of the servers of this cluster that have JetStream and answer; `None` if the user may not ask.
-async fn up(to: &Endpoint, expected: &SortedSet<&str>) -> Option<SortedSet<String>> {
-    let mut names = SortedSet::new();
+async fn up(to: &Endpoint, expected: &BTreeSet<&str>) -> Option<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
     // The first connection may have been interrupted in the middle of a response.
     let collect = async {
         let mut server = Connection::open(to).await?;
@@ -224,7 +223,7 @@ fn stored(stream: &Json, members: &[Peer]) -> Stored {
     let storage = if config["storage"] == "memory" { "memory" } else { "file" };
     let read = if config["allow_direct"] == true { "direct" } else { "leader" };
     let write = if config["no_ack"] == true { "no-ack" } else { "ack" };
-    updated!(Stored {
+    Stored {
         name: config["name"].as_str().unwrap_or_default().to_owned(),
         replicas: Some(count.to_string()),
         settings: [("read", read), ("write", write), ("storage", storage)]
@@ -233,7 +232,7 @@ fn stored(stream: &Json, members: &[Peer]) -> Stored {
         placement: (set.replicas.len() as u64 == count).then(|| Placement::Listed(vec![set])),
         impairments: Vec::from_iter(leaderless),
         ..Stored::default()
-    })
+    }
 }
 
 /// Settles which servers are up and how they sync, which each only knows of itself.
@@ -253,7 +252,7 @@ pub(super) fn conclude(Discovered { merged, views, left_out, .. }: &mut Discover
             }
         }
     }
-    let intervals: Option<SortedSet<&str>> = merged
+    let intervals: Option<BTreeSet<&str>> = merged
         .members
         .iter()
         .map(|peer| view_of(peer)?.settings.get(SYNC_INTERVAL).map(String::as_str))
@@ -276,12 +275,12 @@ pub(super) fn conclude(Discovered { merged, views, left_out, .. }: &mut Discover
     if merged.datasets.is_empty() {
         let replicas = merged.members.len().min(REPLICAS_MAX.into());
         let (name, replicas) = ("a new bucket".to_owned(), Some(replicas.to_string()));
-        merged.datasets.push(updated!(Stored {
+        merged.datasets.push(Stored {
             name,
             replicas,
             defaults: vec!["storage"],
             ..Stored::default()
-        }));
+        });
     }
     for stored in &mut merged.datasets {
         stored.settings.extend(merged.settings.clone());

@@ -19,13 +19,11 @@ use hyper::Request as HttpRequest;
 use quorate_harness::client::KnownError;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{NodeId, Object};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::http::Http;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, View};
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle, MissingReadMode,
+    Facts, Guarantees, Health, Lifecycle, MissingReadMode, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use quorate_knowledge::databases::live::install::{Download, Source};
@@ -142,7 +140,7 @@ const SETTINGS: &[Setting] = &[Setting::new(
 )];
 
 /// The variables are those of the `nats` command.
-const DIALECT: Dialect = updated!(Dialect {
+const DIALECT: Dialect = Dialect {
     tls_schemes: &["tls"],
     options: &[
         UrlOption::new(keys::CREDENTIALS, &[]),
@@ -163,7 +161,7 @@ const DIALECT: Dialect = updated!(Dialect {
     ],
     has_tokens: true,
     ..Dialect::PLAIN
-});
+};
 
 #[derive(Debug)]
 pub(super) struct Nats;
@@ -351,7 +349,7 @@ impl Health for Nats {
     }
 }
 
-impl Clients for Nats {
+impl NewClient for Nats {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Connection>::boxed(cluster)
     }
@@ -454,7 +452,7 @@ fn elected<'g>(cluster: &Cluster, group: &'g Json) -> Option<&'g str> {
 fn servers(group: &Json) -> Vec<&str> {
     let others = items(&group["replicas"]).filter_map(|replica| replica["name"].as_str());
     let mut all: Vec<&str> = others.chain(leader(group)).collect();
-    all.stable_sort();
+    all.sort_unstable();
     all.dedup();
     all
 }

@@ -12,7 +12,7 @@ use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{NodeId, Object, Value};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -159,7 +159,7 @@ impl Health for Ovsdb {
     }
 }
 
-impl Clients for Ovsdb {
+impl NewClient for Ovsdb {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(OvsdbClient { cluster: Arc::clone(cluster), open: None })
     }

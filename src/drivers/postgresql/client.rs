@@ -1,5 +1,6 @@
 //! The operations of clients, as prepared statements or as those of the user.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -9,7 +10,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use quorate_harness::client::{Action, KnownError, Operation, Request, Response};
 use quorate_harness::protocol::{Key, NodeId, Value};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::host_and_port;
@@ -122,7 +122,7 @@ pub(super) struct Registers {
     session: Session,
     spec: Arc<ClusterSpec>,
     /// Each is prepared at its first use: those that the user has replaced may not fit the table.
-    prepared: SortedMap<&'static str, Statement>,
+    prepared: BTreeMap<&'static str, Statement>,
 }
 
 impl session::Session for Registers {
@@ -160,7 +160,7 @@ impl session::Session for Registers {
         {
             return Err(io::Error::other(AT_STANDBY));
         }
-        Ok(Self { session, spec: Arc::clone(cluster.spec()), prepared: SortedMap::new() })
+        Ok(Self { session, spec: Arc::clone(cluster.spec()), prepared: BTreeMap::new() })
     }
 
     async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {

@@ -8,8 +8,6 @@ use std::io;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::view::{Peer, View};
 use quorate_knowledge::databases::live::{Cluster, Member};
 use quorate_knowledge::databases::postgresql::patroni::NAME as PATRONI;
@@ -63,7 +61,7 @@ pub(super) async fn describe(cluster: &Cluster, member: &Member) -> io::Result<V
     let failed = |error| io::Error::other(text(&error));
     let (product, version) = product(&session.value("SELECT version()").await.map_err(failed)?);
     // A server does not know the standbys that are down.
-    let mut view = updated!(View { is_partial: true, ..View::new(&product, &version, "") });
+    let mut view = View { is_partial: true, ..View::new(&product, &version, "") };
     if product != PRODUCT {
         view.notes.push(format!("The members and settings of {product} are not discovered."));
         return Ok(view);
@@ -192,12 +190,12 @@ impl Asking<'_> {
         let is_streaming = receiver.iter().any(|row| has_host(&row));
         let mut source = match receiver.iter().chain(&configured).find(has_host) {
             // Otherwise it is a socket, or a list of hosts.
-            Some(row) if !column(row, 0).contains(['/', ',']) => updated!(Peer {
+            Some(row) if !column(row, 0).contains(['/', ',']) => Peer {
                 port: Some(column(row, 1).parse().unwrap_or(PORT)),
                 is_up: is_streaming.then_some(true),
                 ..Peer::new("", "", column(row, 0))
-            }),
-            _ => updated!(Peer { is_up: Some(receiver.is_some()), ..Peer::new("", "primary", "") }),
+            },
+            _ => Peer { is_up: Some(receiver.is_some()), ..Peer::new("", "primary", "") },
         };
         source.node.roles = vec![Role::Primary];
         self.view.members.extend([own, source]);
@@ -235,7 +233,7 @@ impl Asking<'_> {
         };
         // A standby that has connected again also has the row of its old connection, until that times out.
         let mut rows: Vec<&SimpleQueryRow> = rows.iter().collect();
-        rows.stable_sort_by_key(|row| (column(row, 0), column(row, 1), is_mute(row)));
+        rows.sort_by_key(|row| (column(row, 0), column(row, 1), is_mute(row)));
         rows.dedup_by(|old, kept| {
             let is_same = [0, 1].iter().all(|index| column(old, *index) == column(kept, *index));
             is_same && is_mute(old) && is_telling(column(old, 0))
@@ -260,7 +258,7 @@ impl Asking<'_> {
             let host = if is_standby && !is_shared { ip } else { "" };
             let is_unique = rows.iter().filter(|(other, ..)| *other == name).count() == 1;
             let shown = if host.is_empty() || is_unique && is_telling(name) { name } else { host };
-            let mut peer = updated!(Peer { is_up: Some(true), ..Peer::new("", shown, host) });
+            let mut peer = Peer { is_up: Some(true), ..Peer::new("", shown, host) };
             name.clone_into(&mut peer.node.group);
             peer.node.weight = (!is_mute).into();
             if !is_standby {

@@ -2,7 +2,6 @@
 //! has no address for it, or a different one.
 
 use quorate_harness::support::time::{Nanos, SECOND};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View};
 use quorate_knowledge::cluster::{Impairment, Otherwise, Unknown};
 use quorate_knowledge::databases::postgresql::patroni;
@@ -104,10 +103,8 @@ pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {
             "These confirm no commit, since they lag, are cut off, or follow another standby: {}.",
             names.join(", ")
         ));
-        let set = updated!(ReplicaSet {
-            lagging,
-            ..ReplicaSet::new("", (0..merged.members.len()).collect())
-        });
+        let set =
+            ReplicaSet { lagging, ..ReplicaSet::new("", (0..merged.members.len()).collect()) };
         dataset.placement = Some(Placement::Listed(vec![set]));
     }
     merged.datasets = vec![dataset];
@@ -186,12 +183,12 @@ fn dataset(view: &View, mut list: Synchronous) -> Stored {
     let mode = is_managed.then(|| (patroni::SETTING.to_owned(), mode.to_owned()));
     let settings =
         [reported(COMMIT), Some((STANDBYS.to_owned(), list.to_string())), fsync, stays, mode, any];
-    updated!(Stored {
+    Stored {
         settings: settings.into_iter().flatten().collect(),
         defaults,
         guesses: Vec::from_iter((is_managed && told.is_none()).then_some(patroni::SETTING)),
         ..Stored::default()
-    })
+    }
 }
 
 struct Members<'a> {
@@ -313,12 +310,12 @@ impl Members<'_> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::support::sorted::SortedSet;
+    use std::collections::BTreeSet;
 
     use super::*;
 
     fn peer(name: &str, application: &str, role: Role, is_up: Option<bool>) -> Peer {
-        let mut peer = updated!(Peer { is_up, ..Peer::new("", name, "") });
+        let mut peer = Peer { is_up, ..Peer::new("", name, "") };
         (peer.node.group, peer.node.roles) = (application.to_owned(), vec![role]);
         peer.node.is_down = is_up == Some(false);
         peer
@@ -338,23 +335,18 @@ mod tests {
 
     /// The members, and the list for `explain`, if the URL also has some nodes that do not answer.
     fn concluded(list: &str, views: &[Vec<Peer>], silent: &[&str]) -> Result<String, String> {
-        let view = |members: &Vec<Peer>| {
-            updated!(View {
-                members: members.clone(),
-                settings: [(STANDBYS.to_owned(), list.to_owned())].into(),
-                ..View::default()
-            })
+        let view = |members: &Vec<Peer>| View {
+            members: members.clone(),
+            settings: [(STANDBYS.to_owned(), list.to_owned())].into(),
+            ..View::default()
         };
         let mut all = views.concat();
         all.extend(silent.iter().map(|name| peer(name, "", Role::Voter, Some(false))));
-        let mut names = SortedSet::new();
+        let mut names = BTreeSet::new();
         all.retain(|peer| names.insert(peer.node.name.clone()));
         let views = views.iter().map(|members| (members[0].node.name.clone(), view(members)));
-        let mut discovered = updated!(Discovered {
-            merged: view(&all),
-            views: views.collect(),
-            ..Discovered::default()
-        });
+        let mut discovered =
+            Discovered { merged: view(&all), views: views.collect(), ..Discovered::default() };
         conclude(&mut discovered)?;
         let text = |Peer { node, .. }: &Peer| {
             let (role, state) = (node.is(Role::Primary), node.is_down);

@@ -25,7 +25,7 @@ use quorate_harness::protocol::NodeId;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, View};
 use quorate_knowledge::databases::live::capabilities::{
-    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+    Admission, Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{IsolationMode, Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -255,7 +255,7 @@ impl Admission for PostgreSql {
     }
 }
 
-impl Clients for PostgreSql {
+impl NewClient for PostgreSql {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Registers>::boxed(cluster)
     }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use hyper::Request;
 use quorate_harness::support::time::SECOND;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::http::Http;
 use quorate_knowledge::cluster::view::{Peer, View};
 use quorate_knowledge::databases::live::Member;
@@ -178,10 +177,10 @@ impl Patroni {
             view.notes.push(note.to_owned());
         }
         let address = |member: &Json| {
-            Some(updated!(Peer {
+            Some(Peer {
                 port: member["port"].as_u64()?.try_into().ok(),
                 ..Peer::lead(member["host"].as_str()?)
-            }))
+            })
         };
         add_standby_cluster(view, &config["standby_cluster"]);
         view.isolation = view.isolation.take().or_else(|| self.old_timeline(view));

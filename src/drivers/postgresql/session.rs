@@ -5,7 +5,6 @@ use std::io::{self, ErrorKind};
 use std::pin::pin;
 use std::time::Duration;
 
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::{Access, Endpoint, Stream};
 use quorate_knowledge::databases::live::{Dialect, UrlOption};
 use tokio::io::AsyncReadExt as _;
@@ -18,7 +17,7 @@ use tokio_postgres::{
 use super::negotiation::log_in;
 
 /// The URLs and variables of libpq, as far as they apply to a client that stays with one server.
-pub(super) const DIALECT: Dialect = updated!(Dialect {
+pub(super) const DIALECT: Dialect = Dialect {
     schemes: &["postgres"],
     path: Some("database"),
     options: &[
@@ -50,7 +49,7 @@ pub(super) const DIALECT: Dialect = updated!(Dialect {
     ],
     usual_authorities: Some(".postgresql/root.crt"),
     ..Dialect::PLAIN
-});
+};
 
 /// The option with the address of a proxy or a pooler, which clients use in place of their nodes.
 pub(super) const VIA: &str = "via";

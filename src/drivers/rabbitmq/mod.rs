@@ -13,7 +13,7 @@ use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Key, NodeId, Object};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+    Admission, Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -189,7 +189,7 @@ impl Admission for RabbitMq {
     }
 }
 
-impl Clients for RabbitMq {
+impl NewClient for RabbitMq {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Open>::boxed(cluster)
     }

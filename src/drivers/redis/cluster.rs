@@ -22,7 +22,7 @@ use quorate_harness::promise::Promise;
 use quorate_harness::protocol::{NodeId, Object};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::{
     AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Program, Role, Service, Start,
@@ -198,7 +198,7 @@ impl Health for RedisCluster {
     }
 }
 
-impl Clients for RedisCluster {
+impl NewClient for RedisCluster {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let options = options(cluster);
         let lines = [Line::default(), Line::default()];

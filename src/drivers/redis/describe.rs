@@ -4,7 +4,6 @@
 use std::io::{self, ErrorKind};
 
 use quorate_harness::support::time::{MILLISECOND, Nanos};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Peer, View};
 use quorate_knowledge::databases::live::PASSWORD;
@@ -166,7 +165,7 @@ fn replication(hello: &Fields, info: &Fields, mut own: Peer, view: &mut View) {
     } else if !info.get("master_host").is_empty() {
         let port = info.get("master_port").parse().ok();
         let primary = peer(history, info.get("master_host"), port, &[Role::Primary]);
-        view.members.push(updated!(Peer { is_up: is_linked.then_some(true), ..primary }));
+        view.members.push(Peer { is_up: is_linked.then_some(true), ..primary });
     }
     view.members.push(own);
     let replicas = (0..).map(|number| info.get(&format!("slave{number}")));
@@ -174,7 +173,7 @@ fn replication(hello: &Fields, info: &Fields, mut own: Peer, view: &mut View) {
         // Replicas report every second, but one that is cut off stays in the list for a minute.
         let is_heard = replica.get("state") == "online" && matches!(replica.get("lag"), "0" | "1");
         let peer = peer("", replica.get("ip"), replica.get("port").parse().ok(), &[Role::Voter]);
-        view.members.push(updated!(Peer { is_up: is_heard.then_some(true), ..peer }));
+        view.members.push(Peer { is_up: is_heard.then_some(true), ..peer });
     }
     if leads && !info.get("connected_slaves").is_empty() {
         view.settings.insert(CONNECTED.to_owned(), info.get("connected_slaves").to_owned());

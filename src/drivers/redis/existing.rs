@@ -6,7 +6,6 @@ use std::sync::Arc;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::wording::counted;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, View};
@@ -28,16 +27,16 @@ use super::{Redis, RedisCluster, cluster, keys, room, sentinel, strings};
 const HOME: &str = "keys that start with `quorate:`";
 const SOURCE: &str = "Redis documentation, \"Replication\"";
 
-const DIALECT: Dialect = updated!(Dialect {
+const DIALECT: Dialect = Dialect {
     schemes: &["valkey"],
     tls_schemes: &["rediss", "valkeys"],
     path: Some("database"),
     options: &[UrlOption::new(MASTER, &[])],
     variables: &[("VALKEYCLI_AUTH", "password"), ("REDISCLI_AUTH", "password")],
     ..Dialect::PLAIN
-});
+};
 const CLUSTER_DIALECT: Dialect =
-    updated!(Dialect { schemes: &["valkey-cluster"], tls_schemes: &[], options: &[], ..DIALECT });
+    Dialect { schemes: &["valkey-cluster"], tls_schemes: &[], options: &[], ..DIALECT };
 
 fn server(cluster: &Cluster, node: NodeId) -> Endpoint {
     cluster.node(node).endpoint(SERVER)

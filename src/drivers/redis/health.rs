@@ -1,6 +1,5 @@
 //! What a gate needs to know about Redis besides its members: which replicas count, and which settings are unknown.
 
-use quorate_harness::updated;
 use quorate_knowledge::cluster::view::{Peer, View};
 use quorate_knowledge::cluster::{Impairment, Otherwise, Unknown};
 use quorate_knowledge::topology::{Placement, ReplicaSet, Role};
@@ -31,7 +30,7 @@ pub(super) fn add(merged: &mut View, views: &[(String, View)]) {
             names.join(", ")
         ));
         let servers = (0..merged.members.len()).filter(|it| merged.members[*it].node.has_data());
-        let set = updated!(ReplicaSet { lagging, ..ReplicaSet::new("", servers.collect()) });
+        let set = ReplicaSet { lagging, ..ReplicaSet::new("", servers.collect()) };
         merged.datasets[0].placement = Some(Placement::Listed(vec![set]));
     }
     let is_watched = !merged.datasets[0].settings.iter().any(|(name, _)| name == "no-failover");

@@ -3,11 +3,11 @@
 //! Registers are fields of a fixed number of hashes. Asking for these by name takes one round trip however large the
 //! keyspace is, and needs no index that a failover could lose.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Range;
 
 use quorate_harness::protocol::{Key, NodeId};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::databases::live::{Cluster, Removed};
 use quorate_knowledge::databases::redis::shards::host_and_port;
@@ -179,7 +179,7 @@ async fn remove_from_owners(
     removed: &Removed,
 ) -> Result<(), String> {
     // The nodes of the run come first, since the addresses that the cluster announces may not be reachable from here.
-    let mut targets = SortedMap::<String, Vec<Key>>::new();
+    let mut targets = BTreeMap::<String, Vec<Key>>::new();
     for (_, server) in &mut *servers {
         let moved = remove_from(server, &left, removed).await?;
         left = moved.iter().map(|(key, _)| *key).collect();

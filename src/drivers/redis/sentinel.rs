@@ -11,7 +11,7 @@ use quorate_harness::promise::Promise;
 use quorate_harness::protocol::{NodeId, Object};
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::{
     AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Program, Role, Service, Start,
@@ -158,7 +158,7 @@ impl Health for Redis {
     }
 }
 
-impl Clients for Redis {
+impl NewClient for Redis {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let options = options(cluster);
         AnyClient::new(RedisClient { cluster: Arc::clone(cluster), options, line: Line::default() })

@@ -1,7 +1,6 @@
 //! Registers as strings, with one key each. Releases before 0.2.0 kept them so, and their users may have no right to use
 //! hashes. These keys can only be found by a scan.
 
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::protocol::Key;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::spec::ClusterSpec;
@@ -18,9 +17,7 @@ pub(super) const RIGHTS: &str = "~quorate:* +scan +del +get +set +eval +wait";
 /// Whether the registers of a cluster are strings. All its clients must agree on that.
 pub(super) fn are_used(spec: &ClusterSpec) -> bool {
     // Other servers with this protocol often have nothing but strings.
-    before_0_2()
-        || spec.server.is_some()
-        || spec.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
+    spec.server.is_some() || spec.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
 }
 
 /// Whether the user may read strings, but no hashes. Changes nothing.

@@ -313,7 +313,7 @@ mod tests {
             "[server]\nstart = \"x\"\nport = 1\nfail = [\"not leader\"]\ninfo = [\"lost\"]\n[server.http]\n\
              read = \"GET /$KEY\"\nwrite = \"PUT /$KEY $VALUE\"\n{fields}"
         );
-        let workload = File::parse("w.toml".as_ref(), &text).unwrap().to_spec().unwrap();
+        let workload = File::parse("w.toml".as_ref(), &text).unwrap().resolve_to_run().unwrap();
         let spec = workload.real().unwrap().spec();
         let ServerInterface::Http(api) = &spec.server.as_ref().unwrap().interface else { panic!() };
         let operation = Operation { key: 7, action };

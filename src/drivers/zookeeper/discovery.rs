@@ -1,10 +1,9 @@
 //! What a server tells with the default settings: its status by `srvr`, and its ensemble in a znode.
 
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::cluster::endpoint::Endpoint;
 use quorate_knowledge::cluster::view::{Discovered, Peer, Stored, View, host_and_port};
 use quorate_knowledge::databases::zookeeper::server::ServerLine;
@@ -116,7 +115,7 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     if status.mode == "leader" {
         servers[own].peer.node.roles = vec![Role::Primary];
     }
-    let hosts: SortedSet<&String> = servers.iter().map(|server| &server.address.0).collect();
+    let hosts: BTreeSet<&String> = servers.iter().map(|server| &server.address.0).collect();
     let share_hosts = hosts.len() < servers.len();
     for Server { number, mut peer, .. } in servers {
         if share_hosts {
@@ -192,7 +191,7 @@ fn servers(config: &str) -> Option<Vec<Server>> {
     };
     let all = properties("server.").map(|(number, value)| server(number, value));
     let mut servers: Vec<Server> = all.collect::<Option<_>>()?;
-    servers.stable_sort_by_key(|server| server.number);
+    servers.sort_by_key(|server| server.number);
     for Server { peer, .. } in &mut servers {
         if let Some((group, _)) =
             properties("group.").find(|(_, ids)| ids.split(':').any(|id| id == peer.id))
@@ -225,7 +224,7 @@ fn server(number: &str, value: &str) -> Option<Server> {
 pub(super) fn conclude(Discovered { merged, views, .. }: &mut Discovered) -> Result<(), String> {
     merged.settings.remove(ENSEMBLE);
     let ensembles = views.iter().filter_map(|(name, view)| {
-        let addresses: SortedSet<&str> = view.settings.get(ENSEMBLE)?.split_whitespace().collect();
+        let addresses: BTreeSet<&str> = view.settings.get(ENSEMBLE)?.split_whitespace().collect();
         // Two servers that have a wildcard for themselves only name each other.
         (addresses.len() > 1).then_some((name, addresses))
     });
@@ -241,7 +240,6 @@ pub(super) fn conclude(Discovered { merged, views, .. }: &mut Discovered) -> Res
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::updated;
 
     use super::*;
 
@@ -278,12 +276,9 @@ mod tests {
         let concluded = |ensembles: [&str; 2]| {
             let view = |ensemble: &str| {
                 let settings = [(ENSEMBLE.to_owned(), ensemble.to_owned())].into();
-                (String::new(), updated!(View { settings, ..View::default() }))
+                (String::new(), View { settings, ..View::default() })
             };
-            conclude(&mut updated!(Discovered {
-                views: ensembles.map(view).into(),
-                ..Discovered::default()
-            }))
+            conclude(&mut Discovered { views: ensembles.map(view).into(), ..Discovered::default() })
         };
         assert_eq!(concluded(["b:1 c:1", "a:1 c:1"]), Ok(()));
         assert!(concluded(["a:1 b:1", "a:2 b:2"]).is_err());

@@ -18,11 +18,10 @@ use std::{fs, io};
 use quorate_harness::client::KnownError;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{NodeId, Object};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, View};
 use quorate_knowledge::databases::live::capabilities::{
-    Clients, Facts, Guarantees, Health, Lifecycle,
+    Facts, Guarantees, Health, Lifecycle, NewClient,
 };
 use quorate_knowledge::databases::live::facts::{Mode, Program, SystemInfo};
 use quorate_knowledge::databases::live::{
@@ -106,12 +105,12 @@ const FACTS: SystemInfo = SystemInfo {
     ],
 };
 
-const DIALECT: Dialect = updated!(Dialect {
+const DIALECT: Dialect = Dialect {
     schemes: &["zk"],
     path: Some("chroot"),
     options: &[UrlOption::new(sasl::OPTION, &["DIGEST-MD5"])],
     ..Dialect::PLAIN
-});
+};
 
 /// The archives in a folder. The first logger wins, and all but the simple one say nothing without a configuration.
 fn classes_in(folder: &Path) -> OsString {
@@ -196,7 +195,7 @@ impl Health for ZooKeeper {
     }
 }
 
-impl Clients for ZooKeeper {
+impl NewClient for ZooKeeper {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(ZooKeeperClient::new(cluster))
     }

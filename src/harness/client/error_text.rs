@@ -32,12 +32,10 @@ fn texts() -> MutexGuard<'static, Texts> {
 
 impl KnownError {
     /// The same error with a text. Texts that differ only in numbers count as one, except for a code in the first word.
-    #[doc(hidden)]
     pub fn with_text(&'static self, text: &str) -> &'static Self {
         self.with_name_and_text(self.name, text)
     }
 
-    #[doc(hidden)]
     pub fn with_name_and_text(&'static self, name: &'static str, text: &str) -> &'static Self {
         let words: Vec<&str> = text.split_whitespace().collect();
         let text: String = words.join(" ").chars().take(CHARS_MAX).collect();
@@ -69,7 +67,6 @@ impl KnownError {
     }
 
     /// The text that [`Self::with_text`] gave it.
-    #[doc(hidden)]
     pub fn text(&self) -> Option<&'static str> {
         texts().examples.get(&std::ptr::from_ref(self).addr()).copied()
     }

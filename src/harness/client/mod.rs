@@ -86,31 +86,21 @@ pub enum Action {
     Lock(LockAction),
     /// Read or change a group of rows, such as the accounts of a bank.
     Call(Procedure),
+    /// An operation that a rule of the user defines.
+    Own {
+        /// Its place among the operations of that rule.
+        operation: usize,
+        /// What it may write, from 0 on.
+        value: Value,
+    },
 }
 
 impl Action {
     /// Deletes a register. Programs match `Action` exhaustively, so this is no variant: match it before [`Self::Write`].
-    #[doc(hidden)]
     pub const DELETE: Self = Self::Write(protocol::TOMBSTONE);
 
     /// The most operations that a rule of the user can name.
-    #[doc(hidden)]
     pub const OWN_MAX: usize = 64;
-
-    /// The operation at this place among those of a rule of the user, with a value from 0 on. For the same reason as a delete,
-    /// it is no variant, but an echo of a negative number.
-    #[doc(hidden)]
-    pub fn own(place: usize, value: Value) -> Self {
-        Self::Echo(!(value * Self::OWN_MAX as Value + place as Value))
-    }
-
-    /// The place and the value of [`Self::own`]; `None` for any other action.
-    #[doc(hidden)]
-    #[inline]
-    pub fn as_own(self) -> Option<(usize, Value)> {
-        let Self::Echo(number @ ..0) = self else { return None };
-        Some((!number as usize % Self::OWN_MAX, !number / Self::OWN_MAX as Value))
-    }
 
     /// The name used in histories.
     pub fn name(self) -> &'static str {
@@ -127,20 +117,24 @@ impl Action {
             Self::Transact(_) => "txn",
             Self::Generate => "generate",
             Self::Echo(_) => "echo",
+            Self::Own { .. } => "own",
             Self::Lock(action) => action.name(),
             Self::Call(procedure) => procedure.name(),
         }
     }
 
     /// Whether its result shows the state of an object, and whether it changes that.
-    #[doc(hidden)]
     pub fn reads_and_writes(self) -> (bool, bool) {
         match self {
             Self::Read | Self::Dequeue | Self::Poll(_) => (true, false),
             Self::Write(_) | Self::Add(_) | Self::Insert(_) | Self::Enqueue(_) | Self::Send(_) => {
                 (false, true)
             }
-            Self::Cas { .. } | Self::Generate | Self::Echo(_) | Self::Lock(_) => (true, true),
+            Self::Cas { .. }
+            | Self::Generate
+            | Self::Echo(_)
+            | Self::Lock(_)
+            | Self::Own { .. } => (true, true),
             Self::Call(procedure) if procedure.is_read() => (true, false),
             Self::Call(procedure) => (matches!(procedure, Procedure::InsertIfNone(_)), true),
             Self::Transact(Transaction { first, others }) => {
@@ -209,25 +203,19 @@ impl KnownError {
     pub const INTERNAL: &str = "internal-server-error";
 
     /// The name of the error of a read whose response has something other than a value.
-    #[doc(hidden)]
     pub const MALFORMED: &str = "no-decimal-integer";
 
     /// The name of the error of a compare-and-set that was rejected without the value that the register held.
-    #[doc(hidden)]
     pub const UNEXPLAINED: &str = "precondition-failed";
 
     /// The name of the error of a node whose log ends before the offset that was asked for.
-    #[doc(hidden)]
     pub const BEYOND_THE_END: &str = "offset-out-of-range";
 
     /// The name of the error of a node that does not serve a key, because another shard has it.
-    #[doc(hidden)]
     pub const OF_ANOTHER_SHARD: &str = "moved";
 
     /// The names of the errors of a node that does not have the table, or the stream, with all test data.
-    #[doc(hidden)]
     pub const NO_TABLE: &str = "no-table";
-    #[doc(hidden)]
     pub const NO_STREAM: &str = "no-stream";
 
     /// An error after which the operation certainly did not and never will take effect.
@@ -270,7 +258,6 @@ impl Response {
     pub const REJECTED: Self = Self::Error(&KnownError::REJECTED);
 
     /// The response to a read whose result the client cannot understand.
-    #[doc(hidden)]
     pub fn malformed(text: &str) -> Self {
         static NO_INTEGER: KnownError =
             KnownError::fail("", KnownError::MALFORMED, "the value is not an integer");
@@ -278,7 +265,6 @@ impl Response {
     }
 
     /// The value that a read or a rejected compare-and-set has found, if there was one.
-    #[doc(hidden)]
     pub fn found(&self) -> Option<Value> {
         match self {
             Self::Value(value) | Self::ValueAt(value, _) | Self::Differs(value) => *value,
@@ -287,7 +273,6 @@ impl Response {
     }
 
     /// What the store has said, if this is an error that keeps its text.
-    #[doc(hidden)]
     pub fn error_text(&self) -> Option<&'static str> {
         if let Self::Error(error) = self { error.text() } else { None }
     }
@@ -308,13 +293,11 @@ impl Response {
     }
 
     /// Whether the node says that another shard has the key.
-    #[doc(hidden)]
     pub fn is_of_another_shard(&self) -> bool {
         matches!(self, Self::Error(KnownError { name: KnownError::OF_ANOTHER_SHARD, .. }))
     }
 
     /// The name of the error, if the node says that the table or stream with the test data does not exist.
-    #[doc(hidden)]
     pub fn missing_container(&self) -> Option<&'static str> {
         let Self::Error(KnownError { name, .. }) = self else { return None };
         [KnownError::NO_TABLE, KnownError::NO_STREAM].contains(name).then_some(*name)
@@ -340,7 +323,11 @@ impl From<Action> for protocol::Request {
             Action::Send(value) => Self::Send(value),
             Action::Poll(offset) => Self::Poll(offset),
             Action::Lock(_) => unreachable!("clients build locks from reads and compare-and-sets"),
-            Action::Transact(_) | Action::Generate | Action::Echo(_) | Action::Call(_) => {
+            Action::Transact(_)
+            | Action::Generate
+            | Action::Echo(_)
+            | Action::Call(_)
+            | Action::Own { .. } => {
                 unreachable!("no protocol has these objects, so workloads with both are rejected")
             }
         }
@@ -402,6 +389,7 @@ pub fn classify(operation: &Operation, response: &Response) -> Classified {
         | Action::Transact(_)
         | Action::Lock(_)
         | Action::Call(_)
+        | Action::Own { .. }
         | Action::Generate => not_ok(EventKind::Info, error),
     };
     match *response {

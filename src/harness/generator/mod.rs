@@ -125,7 +125,6 @@ impl Generator {
     }
 
     /// When the first of its time limits expires.
-    #[doc(hidden)]
     pub fn deadline(&self) -> Nanos {
         match self {
             Self::Limit(_, inner) | Self::Stagger { inner, .. } => inner.deadline(),
@@ -135,7 +134,6 @@ impl Generator {
     }
 
     /// Lets an outermost time limit expire at this time instead.
-    #[doc(hidden)]
     pub fn set_deadline(&mut self, deadline: Nanos) {
         if let Self::TimeLimit { until, .. } = self {
             *until = Some(deadline);
@@ -143,7 +141,6 @@ impl Generator {
     }
 
     /// A key that no operation has used, or will.
-    #[doc(hidden)]
     pub fn take_key(&mut self) -> Key {
         match self {
             Self::Limit(_, inner) | Self::TimeLimit { inner, .. } | Self::Stagger { inner, .. } => {

@@ -96,13 +96,11 @@ impl Registers {
         Self { settings, deletes: 0, has_single_accesses: false, active, next_key: settings.keys }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn with_deletes(self, deletes: u32) -> Self {
         Self { deletes, ..self }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn with_single_accesses(self, has_single_accesses: bool) -> Self {
         Self { has_single_accesses, ..self }

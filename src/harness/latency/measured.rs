@@ -3,14 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Latency, table};
-use crate::compat::release::before_0_2;
 use crate::support::text::{folded, warn_once};
 use crate::support::time::Nanos;
-
-/// What the spellings of a name have in common. Releases before 0.2.0 tell them apart.
-fn key_of(name: &str) -> String {
-    if before_0_2() { name.to_owned() } else { folded(name) }
-}
 
 /// Measured one-way latencies between nodes or zones.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -64,7 +58,7 @@ impl LatencyMatrix {
 
     /// Folds a name, and remembers how it is written.
     fn fold(&mut self, name: &str) -> String {
-        let key = key_of(name);
+        let key = folded(name);
         let first = self.spellings.entry(key.clone()).or_insert_with(|| name.to_owned());
         if first != name {
             warn_once(&format!("in the table of latencies, `{name}` is taken as `{first}`"));
@@ -73,7 +67,6 @@ impl LatencyMatrix {
     }
 
     /// The names of all nodes or zones, sorted.
-    #[doc(hidden)]
     pub fn names(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.spellings.values().map(String::as_str).collect();
         names.sort_unstable();
@@ -87,7 +80,7 @@ impl LatencyMatrix {
 
     /// Whether the table has times for a node or zone, in any letter case.
     pub fn knows(&self, name: &str) -> bool {
-        self.spellings.contains_key(&key_of(name))
+        self.spellings.contains_key(&folded(name))
     }
 
     /// Assigns a zone to each node: its own name if the table lists nodes, otherwise the zones of the table in turn; an
@@ -142,7 +135,6 @@ impl LatencyMatrix {
     }
 
     /// What the table lacks for nodes in these [`zones`](Self::zones).
-    #[doc(hidden)]
     pub fn unmeasured<'a>(&'a self, zones: &[&'a str]) -> Unmeasured<'a> {
         let pairs = pairs(zones.len()).map(|(from, to)| [zones[from], zones[to]]);
         let mut pairs: Vec<_> = pairs.filter(|[from, to]| from <= to).collect();
@@ -156,7 +148,7 @@ impl LatencyMatrix {
 
     /// The times of a link, or else those of its reverse.
     fn own(&self, from: &str, to: &str) -> Option<&[Nanos]> {
-        let times = |from: &str, to: &str| self.links.get(&(key_of(from), key_of(to)));
+        let times = |from: &str, to: &str| self.links.get(&(folded(from), folded(to)));
         times(from, to).or_else(|| times(to, from)).map(Vec::as_slice)
     }
 

@@ -12,7 +12,7 @@ pub type Link = (NodeId, NodeId);
 
 /// A change to nodes, links, disks, clocks or messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+pub enum FaultAction {
     /// Cuts links: messages sent over them are lost.
     Cut(Vec<Link>),
     /// Restores cut links.
@@ -116,9 +116,10 @@ pub enum DamageKind {
     Truncate,
 }
 
-impl Change {
+impl FaultAction {
     /// The change that restores the normal state of everything that this one affects.
-    pub(crate) fn undo(&self) -> Self {
+    #[must_use]
+    pub fn undo(&self) -> Self {
         match self.clone() {
             Self::Cut(links) | Self::Heal(links) => Self::Heal(links),
             Self::SlowLinks { links, .. } => Self::SlowLinks { links, factor: 1 },
@@ -255,7 +256,6 @@ impl Change {
 
 /// A change to what happens to single messages, which only a world that carries them can make.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MessageAction {
     /// What happens to messages.
     pub staleness: Staleness,
@@ -266,7 +266,6 @@ pub struct MessageAction {
 }
 
 impl MessageAction {
-    #[doc(hidden)]
     pub fn new(staleness: Staleness, links: Vec<Link>, is_on: bool) -> Self {
         Self { staleness, links, is_on }
     }
@@ -274,7 +273,6 @@ impl MessageAction {
 
 /// Why a message arrives long after it was sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Staleness {
     /// It was held back, and arrives once.
     Held,

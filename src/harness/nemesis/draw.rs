@@ -4,11 +4,10 @@ use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
 use super::FaultKind;
-use super::change::{Change, Damage, DamageKind, Link, MessageAction, Staleness};
+use super::change::{Damage, DamageKind, FaultAction, Link, MessageAction, Staleness};
 use super::directions::{Directions, NodeRole};
 use crate::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::Rng;
-use crate::support::sort::StableSort as _;
 
 /// The nodes that a fault affects, or the shape of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -78,7 +77,7 @@ impl Targets {
             Self::Halves | Self::MajorityRing | Self::Bridge | Self::OneWay => n / 2,
             Self::DataCentre => {
                 let hit = config.data_centre(nodes[0]);
-                nodes.stable_sort_by_key(|node| config.data_centre(*node) != hit);
+                nodes.sort_by_key(|node| config.data_centre(*node) != hit);
                 nodes.partition_point(|node| config.data_centre(*node) == hit)
             }
         }
@@ -113,10 +112,10 @@ pub(crate) struct Draw<'a> {
 
 impl Draw<'_> {
     /// Damage to a file on some nodes, which are either killed or shut down first.
-    pub(super) fn damage(&mut self, kind: DamageKind) -> Change {
+    pub(super) fn damage(&mut self, kind: DamageKind) -> FaultAction {
         let (nodes, files) = (self.nodes(), self.directions.files.clone());
         let (seed, is_shut_down) = (self.rng.random(), self.rng.random_ratio(1, 2));
-        Change::Damage(nodes, Damage { kind, files, seed, is_shut_down })
+        FaultAction::Damage(nodes, Damage { kind, files, seed, is_shut_down })
     }
 
     pub(super) fn node(&mut self) -> NodeId {
@@ -139,8 +138,8 @@ impl Draw<'_> {
     }
 
     /// Draws the affected nodes, and makes the messages from and to them stale.
-    pub(super) fn stale_messages(&mut self, staleness: Staleness) -> Change {
-        Change::Messages(MessageAction { staleness, links: self.links(), is_on: true })
+    pub(super) fn stale_messages(&mut self, staleness: Staleness) -> FaultAction {
+        FaultAction::Messages(MessageAction { staleness, links: self.links(), is_on: true })
     }
 
     /// Draws one of the targets that `affects` any part of this cluster: two nodes have no minority to crash, for
@@ -153,9 +152,9 @@ impl Draw<'_> {
         let mut nodes: Vec<NodeId> = (0..self.config.n).collect();
         nodes.shuffle(self.rng);
         for preferred in self.directions.prefer.iter().rev() {
-            nodes.stable_sort_by_key(|node| node != preferred);
+            nodes.sort_by_key(|node| node != preferred);
         }
-        nodes.stable_sort_by_key(|node| (self.last.contains(*node), Some(*node) != self.first));
+        nodes.sort_by_key(|node| (self.last.contains(*node), Some(*node) != self.first));
         let is_able = |targets: &Targets| {
             let mut nodes = nodes.clone();
             let count = targets.count(self.config, &mut nodes);
@@ -168,11 +167,11 @@ impl Draw<'_> {
             || matches!(self.directions.role, Some(NodeRole::Leader | NodeRole::Feeder))
         {
             let leader = (self.leader)();
-            nodes.stable_sort_by_key(|node| Some(*node) != leader);
+            nodes.sort_by_key(|node| Some(*node) != leader);
         }
         let mut count = self.drawn.count(self.config, &mut nodes);
         if let Some(candidates) = self.candidates {
-            nodes.stable_sort_by_key(|node| !candidates.contains(*node));
+            nodes.sort_by_key(|node| !candidates.contains(*node));
             count = count.min(candidates.len().into());
         }
         self.hit = nodes[..count].iter().copied().collect();

@@ -4,7 +4,6 @@
 mod change;
 mod directions;
 mod draw;
-mod earlier;
 mod event;
 mod faults;
 mod of_runbooks;
@@ -14,13 +13,12 @@ mod schedule;
 mod uses;
 mod words;
 
-pub use change::{Change, Damage, DamageKind, Link, Maintenance, MessageAction, Staleness};
+pub use change::{Damage, DamageKind, FaultAction, Link, Maintenance, MessageAction, Staleness};
 pub use directions::{
     After, Cause, Cue, CueOutcome, Directions, Moment, NodeRole, Trigger, WaitFor, remove_fault,
     sequences,
 };
 pub use draw::Targets;
-pub use earlier::FaultAction;
 pub use event::{Comeback, StoreEvent};
 pub use faults::{FaultKind, FaultSetting, NodeKind, Part, SettingUnit};
 pub use own::{OwnEffect, OwnFault};
@@ -28,5 +26,5 @@ pub use record::{Occurrence, Recording, recorded};
 pub use schedule::{CuedStep, Fault, FaultSchedule, Nemesis};
 pub use words::{targets_in_short, targets_in_words};
 
-/// The number of kinds whose active faults a `Progress` counts. It is part of that public type.
+/// A `Progress` counts the active faults of so many of the first kinds. The simulator has all of them.
 pub const COUNTED_KINDS: usize = 8;

@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use super::FaultKind;
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 
 /// What a fault of a workload file does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,7 +37,6 @@ static DEFINED: Mutex<Vec<&'static FaultKind>> = Mutex::new(Vec::new());
 
 impl FaultKind {
     /// A kind with these events, of which the first is its name. No built-in kind may have either.
-    #[doc(hidden)]
     pub fn of_file(events: [&'static str; 2], effect: OwnEffect) -> Self {
         let (targets, usual): (&[Targets], &[Targets]) = match effect {
             OwnEffect::Commands { .. } => (Targets::NODES, &[Targets::One]),
@@ -53,7 +52,7 @@ impl FaultKind {
             own: Some(effect),
             draw: |draw| {
                 let effect = draw.kind.own.expect("only these kinds draw so");
-                Change::Own {
+                FaultAction::Own {
                     kind: OwnFault { name: draw.kind.name, effect },
                     nodes: draw.nodes(),
                     is_on: true,
@@ -64,7 +63,6 @@ impl FaultKind {
     }
 
     /// Makes it one of the kinds that a history can have.
-    #[doc(hidden)]
     pub fn define(&'static self) {
         let mut defined = DEFINED.lock().unwrap_or_else(PoisonError::into_inner);
         if !defined.contains(&self) {
@@ -79,7 +77,6 @@ impl FaultKind {
     }
 
     /// Whether a workload defines it, and it restarts its nodes.
-    #[doc(hidden)]
     pub fn is_own_restart(&self) -> bool {
         self.own == Some(OwnEffect::Commands { restarts: true })
     }

@@ -108,7 +108,7 @@ mod tests {
     use rand::RngExt as _;
     use rand::seq::IndexedRandom as _;
 
-    use super::super::{Change, Directions, Nemesis};
+    use super::super::{Directions, FaultAction, Nemesis};
     use super::*;
     use crate::protocol::{Configuration, Protocol};
     use crate::support::rng::Seed;
@@ -150,7 +150,7 @@ mod tests {
         schedules: &[FaultSchedule],
         seed: u64,
         leader: NodeId,
-    ) -> (Vec<Occurrence>, Vec<Change>) {
+    ) -> (Vec<Occurrence>, Vec<FaultAction>) {
         let mut nemesis =
             Nemesis::new(schedules, &Configuration::new(Protocol::Abd, 5, 3, 3), Seed(seed));
         let all = std::iter::from_fn(|| {

@@ -9,7 +9,7 @@ use std::ops::Range;
 use quorate_checker::Datum;
 use rand::RngExt as _;
 
-use super::change::{Change, Link};
+use super::change::{FaultAction, Link};
 use super::directions::{After, CueOutcome, Directions, NodeRole};
 use super::draw::{Draw, Targets};
 use super::faults::{FaultKind, Rolling};
@@ -50,14 +50,14 @@ pub struct Fault {
     /// Whether it ends.
     pub is_end: bool,
     /// What changes.
-    pub change: Change,
+    pub change: FaultAction,
     /// The directions of its schedule.
     pub directions: Directions,
 }
 
 impl Fault {
     /// The beginning of a fault that no schedule has drawn.
-    pub fn of(kind: &'static FaultKind, change: Change) -> Self {
+    pub fn of(kind: &'static FaultKind, change: FaultAction) -> Self {
         Self { kind, targets: Targets::One, is_end: false, change, directions: Directions::NONE }
     }
 

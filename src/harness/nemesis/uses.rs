@@ -71,7 +71,6 @@ const _: () = {
 };
 
 impl FaultKind {
-    #[doc(hidden)]
     pub fn uses(&self) -> Uses {
         let row = USES.iter().find(|(kind, _)| *kind == self);
         if self.own.is_some() {

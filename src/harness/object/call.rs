@@ -111,6 +111,7 @@ fn number_of(action: Action) -> Option<Value> {
         | Action::Send(number)
         | Action::Poll(number)
         | Action::Echo(number)
+        | Action::Own { value: number, .. }
         | Action::Lock(LockAction::Release(number) | LockAction::Write(number))
         | Action::Call(Procedure::Transfer { amount: number, .. }) => Some(number),
         Action::Transact(transaction) => transaction.first.map(|value| value.get().into()),

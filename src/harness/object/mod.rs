@@ -27,7 +27,6 @@ pub use operation::{ObjectOp, Span, Spans, keys_of, paired};
 
 impl Object {
     /// The table of kinds.
-    #[doc(hidden)]
     pub fn kind(self) -> &'static ObjectKind {
         match self {
             Self::Register => &registers::REGISTER,

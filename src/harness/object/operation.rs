@@ -35,7 +35,6 @@ impl ObjectOp<'_> {
         self.error == Some(KnownError::REJECTED.name)
     }
 
-    #[doc(hidden)]
     pub fn span(&self) -> Span {
         Span { from: self.from, to: self.to }
     }

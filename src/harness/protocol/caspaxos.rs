@@ -763,11 +763,6 @@ impl Settings {
         self.plain_writes && (has_skew || self.empty_reads != Some(true))
     }
 
-    /// Removes the settings that releases up to a3ca010 lack.
-    pub(super) fn make_earlier(&mut self) {
-        (self.gc_grace, self.empty_reads) = (None, None);
-    }
-
     /// Whether this can be the level of writes: those that bypass consensus have none of its levels.
     pub fn allows(&self, level: Level) -> bool {
         level.is_serial() != self.plain_writes

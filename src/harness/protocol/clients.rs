@@ -20,13 +20,9 @@ words! {
 pub struct ClientGroup {
     /// The index of its data centre; `None` if it is in all.
     pub(crate) centre: Option<u8>,
-    #[doc(hidden)]
     pub read: Option<Level>,
-    #[doc(hidden)]
     pub write: Option<Level>,
-    #[doc(hidden)]
     pub timestamps: Option<Timestamps>,
-    #[doc(hidden)]
     pub retries: Option<Retries>,
 }
 

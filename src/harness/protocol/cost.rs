@@ -32,7 +32,6 @@ impl Distances {
 }
 
 impl Configuration {
-    #[doc(hidden)]
     pub fn add_cost(&mut self, cost: Cost, distances: Distances) {
         match self.protocol {
             Protocol::Lww if cost.nearest_reads => self.own.lww.read_nearest(distances),

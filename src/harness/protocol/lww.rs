@@ -101,11 +101,6 @@ impl Settings {
     pub(super) fn gc_grace(&self) -> Option<Nanos> {
         self.gc_grace.map(|lifetime| lifetime.0)
     }
-
-    /// Removes the settings that releases up to a3ca010 lack.
-    pub(super) fn make_earlier(&mut self) {
-        (self.gc_grace, self.manual_repair) = (None, None);
-    }
 }
 
 /// Sets how R and W follow the replication factor, after a change of the number of nodes.

@@ -36,7 +36,6 @@ fn usual_size(size: u16, n: u16, replicas: u16) -> u16 {
 
 impl Configuration {
     /// The same levels on `n` nodes whose replication factor changes.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_nodes(mut self, n: u16, [read, write]: [Scale; 2]) -> Self {
         // A campaign stores a digest of its workload, so a scale is only stated where it makes a difference.
@@ -54,7 +53,6 @@ impl Configuration {
     }
 
     /// The replicas of one key at this replication factor, without the other nodes.
-    #[doc(hidden)]
     #[must_use]
     pub fn at_factor(&self, factor: u16) -> Self {
         let (r, w) = Ring::new(self.n, factor).quorums(self);

@@ -25,19 +25,16 @@ impl From<NodeSet> for u64 {
 }
 
 impl NodeSet {
-    #[doc(hidden)]
     #[must_use]
     pub fn union(self, other: Self) -> Self {
         Self::from(self.0.0 | other.0.0)
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn intersection(self, other: Self) -> Self {
         Self(self.0.intersection(other.0))
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn difference(self, other: Self) -> Self {
         Self::from(self.0.0 & !other.0.0)

@@ -10,7 +10,6 @@ use toml_writer::ToTomlValue as _;
 
 use super::set::NodeSet;
 use super::{Configuration, Mutant, NodeId, Protocol};
-use crate::compat;
 use crate::support::time::{Nanos, SECOND, exact_duration, parse_duration};
 use crate::support::wording::list;
 
@@ -261,15 +260,13 @@ pub fn in_plain_words(problem: &str) -> String {
         .replace("expected f64", "expected a number")
 }
 
-/// The value with this name or an earlier one, in any letter case, and with any spaces around it.
+/// The value with this name, in any letter case, and with any spaces around it.
 pub fn find_by_name<T: Copy>(
     word: &str,
     all: &[T],
     name_of: impl Fn(T) -> &'static str,
 ) -> Option<T> {
-    let word = word.trim().to_ascii_lowercase();
-    let find = |word| all.iter().copied().find(|one| name_of(*one).eq_ignore_ascii_case(word));
-    find(&word).or_else(|| find(compat::names::value(&word)))
+    all.iter().copied().find(|one| name_of(*one).eq_ignore_ascii_case(word.trim()))
 }
 
 /// The value with this name, in any letter case.

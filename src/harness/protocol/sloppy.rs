@@ -379,16 +379,10 @@ impl Settings {
     pub(super) fn gc_grace(&self) -> Option<Nanos> {
         self.gc_grace.map(|lifetime| lifetime.0)
     }
-
-    /// Removes the settings that releases up to a3ca010 lack.
-    pub(super) fn make_earlier(&mut self) {
-        self.gc_grace = None;
-    }
 }
 
 impl Configuration {
     /// Why reads may disagree even after anti-entropy has made all replicas equal; `None` if they cannot.
-    #[doc(hidden)]
     pub fn hides_convergence(&self) -> Option<&'static str> {
         let Settings { replicas, pr, .. } = self.own.sloppy;
         let may_miss_replicas =

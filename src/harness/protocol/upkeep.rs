@@ -156,7 +156,6 @@ impl Configuration {
         self.own.lww.retries()
     }
 
-    #[doc(hidden)]
     pub fn upkeep(&self) -> Upkeep {
         let (after_repair, replacement) = self.own.lww.upkeep();
         // A virtual node of Riak or Dynamo that is replaced by force gets no data.
@@ -169,7 +168,6 @@ impl Configuration {
     }
 
     /// Takes over the rules that only a runbook can show. Other workloads leave them out, so their campaigns keep their digests.
-    #[doc(hidden)]
     pub fn follow(&mut self, rules: Upkeep) {
         if self.protocol == Protocol::Lww {
             self.own.lww.set_upkeep(rules);
@@ -184,45 +182,26 @@ impl Configuration {
     }
 
     /// How long tombstones count; `None` if they never expire.
-    #[doc(hidden)]
     pub fn gc_grace(&self) -> Option<Nanos> {
         self.own.lww.gc_grace().or(self.own.sloppy.gc_grace()).or(self.own.caspaxos.gc_grace())
     }
 
     /// Whether replicas converge because an operator repairs them.
-    #[doc(hidden)]
     pub fn has_manual_repair(&self) -> bool {
         self.own.lww.has_manual_repair()
     }
 
-    /// The model of the same Cassandra up to release a3ca010, which repaired in the background and had no tombstones.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_background_repair(&self) -> Self {
-        let mut earlier = self.clone();
-        if self.has_manual_repair() {
-            (earlier.anti_entropy, earlier.read_repair) = (true, !earlier.write_back);
-        }
-        earlier.own.lww.make_earlier();
-        earlier.own.sloppy.make_earlier();
-        earlier.own.caspaxos.make_earlier();
-        earlier
-    }
-
     /// Whether any R replicas serve a read, any W a write, and the latest timestamp wins.
-    #[doc(hidden)]
     pub fn has_plain_quorums(&self) -> bool {
         self.protocol == Protocol::Lww && self.system.is_none() && self.contact == Contact::All
     }
 
     /// Whether a write takes its timestamp from the clock of the node that coordinates it.
-    #[doc(hidden)]
     pub fn has_timestamps_of_coordinators(&self) -> bool {
         self.protocol == Protocol::Lww && self.own.lww.timestamps() == Timestamps::Server
     }
 
     /// Whether any R replicas serve a read and any W a write, which takes its version from a read.
-    #[doc(hidden)]
     pub fn has_counted_versions(&self) -> bool {
         let has_roles = self.byzantine > 0 || self.witnesses > 0;
         self.writes_read_first()
@@ -232,19 +211,16 @@ impl Configuration {
     }
 
     /// Whether a write needs a read quorum, too.
-    #[doc(hidden)]
     pub fn writes_read_first(&self) -> bool {
         super::abd::queries_read_quorum(self)
     }
 
     /// Whether a read needs a write quorum, too.
-    #[doc(hidden)]
     pub fn reads_always_write(&self) -> bool {
         self.write_back && self.own.lww.always_writes_back()
     }
 
     /// Whether a later write can get an older timestamp, so that it is acknowledged but never read.
-    #[doc(hidden)]
     pub fn loses_to_clocks(&self, has_skew: bool) -> bool {
         if self.protocol == Protocol::CasPaxos {
             return self.own.caspaxos.loses_plain_writes(has_skew);

@@ -105,7 +105,6 @@ impl Formula {
     }
 
     /// The index of its node, or the least weight followed by each part with its weight.
-    #[doc(hidden)]
     pub fn to_json(&self) -> serde_json::Value {
         match &self.0 {
             Term::Node(node) => (*node).into(),

@@ -11,7 +11,7 @@ mod words;
 
 use std::ops::Range;
 
-use crate::nemesis::{Change, Fault, FaultKind, StoreEvent};
+use crate::nemesis::{Fault, FaultAction, FaultKind, StoreEvent};
 use crate::protocol::{CENTRES_MAX, ClientGroup, Key, NodeId, NodeSet, Ring};
 use crate::support::time::{Nanos, SECOND};
 
@@ -170,7 +170,8 @@ impl Runbook {
     }
 
     pub fn has_rebuild(&self) -> bool {
-        self.faults().any(|fault| matches!(fault.change, Change::Event(StoreEvent::Rebuild(_))))
+        self.faults()
+            .any(|fault| matches!(fault.change, FaultAction::Event(StoreEvent::Rebuild(_))))
     }
 
     /// Whether some node misses hours of deletes, and then brings its data back.
@@ -190,7 +191,7 @@ impl Runbook {
     /// How far any clock is from the right time.
     pub fn largest_skew(&self) -> Nanos {
         let offsets = self.faults().filter_map(|fault| match &fault.change {
-            Change::SetClocks(offsets) => Some(offsets),
+            FaultAction::SetClocks(offsets) => Some(offsets),
             _ => None,
         });
         offsets.flatten().map(|(_, offset)| offset.unsigned_abs()).max().unwrap_or(0)

@@ -1,7 +1,7 @@
 //! Whether clients find a quorum at every step of a runbook at which they work.
 
 use super::{Function, Runbook, State, Step, Work};
-use crate::nemesis::{Change, StoreEvent};
+use crate::nemesis::{FaultAction, StoreEvent};
 use crate::protocol::{ClientGroup, Configuration, Key, NodeId, NodeSet, Retries};
 
 /// A step during which operations fail.
@@ -71,7 +71,7 @@ impl Runbook {
 fn during(step: &Step) -> State {
     let mut state = step.state;
     for fault in step.faults() {
-        if let Change::Event(StoreEvent::LoseDisk(node, _) | StoreEvent::Restore(node)) =
+        if let FaultAction::Event(StoreEvent::LoseDisk(node, _) | StoreEvent::Restore(node)) =
             fault.change
         {
             state.down.insert(node);
@@ -84,7 +84,7 @@ fn during(step: &Step) -> State {
 /// waits for the new owner, so a driver that lowers the level to the nodes that are up still asks for one too many.
 fn while_removing(step: &Step, mut before: State) -> Option<[State; 2]> {
     before.down.insert(step.faults().iter().find_map(|fault| match fault.change {
-        Change::Event(StoreEvent::RemoveDead(node)) => Some(node),
+        FaultAction::Event(StoreEvent::RemoveDead(node)) => Some(node),
         _ => None,
     })?);
     let mut writing = before;

@@ -27,7 +27,6 @@ pub struct ReadsAfterScript {
 
 impl Scheduler {
     /// Restarts all nodes, delivers everything, and reads these keys through every node until all have caught up.
-    #[doc(hidden)]
     pub fn read_finally(mut self, keys: &[Key]) -> ReadsAfterScript {
         let n = self.node_count();
         // Each of these steps is impossible if it is not needed.

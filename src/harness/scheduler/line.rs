@@ -2,7 +2,6 @@
 
 use super::script::{Names, Words};
 use crate::client::{Action, Operation};
-use crate::compat::names::in_script;
 use crate::protocol::{Key, NodeId, Timer, Value};
 use crate::support::time::{Nanos, parse_duration};
 
@@ -151,7 +150,7 @@ impl ScriptLine {
         if let Some(fate) = Fate::ALL.into_iter().find(|fate| fate.name() == first) {
             return Self::carry(fate, words, names);
         }
-        match in_script(first) {
+        match first {
             "clients" => {
                 let mut clients = vec![client(words)?];
                 while words.peek().is_some() {
@@ -238,7 +237,7 @@ impl ScriptLine {
         // A word before a node is a message type.
         let kind = match words.peek_second() {
             Some("->") | None => None,
-            Some(_) => Some(in_script(words.next("a message type")?).to_owned()),
+            Some(_) => Some(words.next("a message type")?.to_owned()),
         };
         let from = names.node(words)?;
         words.expect("->")?;

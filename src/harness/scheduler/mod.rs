@@ -138,7 +138,6 @@ impl Scheduler {
     }
 
     /// The same, for a caller that stores the messages itself between two steps.
-    #[doc(hidden)]
     pub fn wire_mut(&mut self) -> &mut Vec<Envelope> {
         &mut self.wire
     }

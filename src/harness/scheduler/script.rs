@@ -57,7 +57,6 @@ impl Script {
     }
 
     /// The same script, but impossible steps are skipped.
-    #[doc(hidden)]
     #[must_use]
     pub fn lenient(&self) -> Self {
         if self.is_lenient {
@@ -68,7 +67,6 @@ impl Script {
     }
 
     /// Whether impossible steps are skipped.
-    #[doc(hidden)]
     pub fn is_lenient(&self) -> bool {
         self.is_lenient
     }

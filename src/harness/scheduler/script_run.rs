@@ -49,7 +49,6 @@ impl Script {
 
     /// Like [`Self::perform`]; then the cluster is healed, and a client reads, writes and reads again. This gives
     /// evidence of a script whose own operations no longer complete.
-    #[doc(hidden)]
     pub fn perform_and_heal(&self, config: &Arc<Configuration>) -> Result<ScriptRun, ScriptError> {
         let written = self.actions().filter_map(|(_, action)| match action {
             Action::DELETE => None,

@@ -84,6 +84,7 @@ fn show_operation(operation: &Operation) -> String {
         Action::Transact(_)
         | Action::Generate
         | Action::Echo(_)
+        | Action::Own { .. }
         | Action::Lock(_)
         | Action::Call(_) => operation.action.name().to_owned(),
     }

@@ -6,7 +6,7 @@
 
 use super::{Event, Simulation};
 use crate::client::Response;
-use crate::nemesis::{Change, Maintenance};
+use crate::nemesis::{FaultAction, Maintenance};
 use crate::protocol::NodeId;
 use crate::scheduler::Step;
 use crate::world::each;
@@ -14,38 +14,40 @@ use crate::world::host::Host;
 
 impl Simulation {
     /// Applies a change. False if that changed nothing.
-    pub(super) fn change(&mut self, change: &Change) -> bool {
+    pub(super) fn change(&mut self, change: &FaultAction) -> bool {
         match change {
-            Change::Cut(links) => each(links, |(from, to)| self.network.set_cut(*from, *to, true)),
-            Change::Heal(links) => {
+            FaultAction::Cut(links) => {
+                each(links, |(from, to)| self.network.set_cut(*from, *to, true))
+            }
+            FaultAction::Heal(links) => {
                 each(links, |(from, to)| self.network.set_cut(*from, *to, false))
             }
-            Change::SlowLinks { links, factor } => {
+            FaultAction::SlowLinks { links, factor } => {
                 each(links, |(from, to)| self.network.set_slowness(*from, *to, *factor))
             }
-            Change::Kill { nodes, lose_unsynced } => {
+            FaultAction::Kill { nodes, lose_unsynced } => {
                 each(nodes, |node| self.crash(*node, *lose_unsynced))
             }
-            Change::Stop(nodes) => each(nodes, |node| self.crash(*node, false)),
-            Change::Wipe(nodes) => each(nodes, |node| self.wipe(*node)),
-            Change::Start(nodes) => each(nodes, |node| self.restart(*node)),
-            Change::Pause(nodes) => each(nodes, |node| self.host(*node).pause()),
-            Change::Resume(nodes) => each(nodes, |node| self.resume(*node)),
-            Change::SetClocks(offsets) => {
+            FaultAction::Stop(nodes) => each(nodes, |node| self.crash(*node, false)),
+            FaultAction::Wipe(nodes) => each(nodes, |node| self.wipe(*node)),
+            FaultAction::Start(nodes) => each(nodes, |node| self.restart(*node)),
+            FaultAction::Pause(nodes) => each(nodes, |node| self.host(*node).pause()),
+            FaultAction::Resume(nodes) => each(nodes, |node| self.resume(*node)),
+            FaultAction::SetClocks(offsets) => {
                 each(offsets, |(node, offset)| self.set_clock(*node, *offset))
             }
-            Change::SlowDisks { nodes, factor } => {
+            FaultAction::SlowDisks { nodes, factor } => {
                 each(nodes, |node| self.host(*node).set_disk_slowness(*factor))
             }
-            Change::FillDisks(nodes) => each(nodes, |node| self.host(*node).fill_disk()),
-            Change::FreeDisks(nodes) => each(nodes, |node| self.free_disk(*node)),
-            Change::Event(event) => self.undergo(*event),
-            Change::Maintain(nodes, Maintenance::Compact) => {
+            FaultAction::FillDisks(nodes) => each(nodes, |node| self.host(*node).fill_disk()),
+            FaultAction::FreeDisks(nodes) => each(nodes, |node| self.free_disk(*node)),
+            FaultAction::Event(event) => self.undergo(*event),
+            FaultAction::Maintain(nodes, Maintenance::Compact) => {
                 each(nodes, |node| self.compact(*node))
             }
-            Change::EndMaintenance(_, Maintenance::Compact) => true,
-            Change::RemoveMembers(nodes) => each(nodes, |node| self.set_member(*node, false)),
-            Change::AddMembers(nodes) => each(nodes, |node| self.set_member(*node, true)),
+            FaultAction::EndMaintenance(_, Maintenance::Compact) => true,
+            FaultAction::RemoveMembers(nodes) => each(nodes, |node| self.set_member(*node, false)),
+            FaultAction::AddMembers(nodes) => each(nodes, |node| self.set_member(*node, true)),
             // Workloads refuse the faults that the simulator lacks.
             _ => false,
         }

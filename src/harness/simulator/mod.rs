@@ -22,7 +22,7 @@ use rand::RngExt as _;
 
 use crate::client::{Operation, Response};
 use crate::latency::{Latency, Sampler};
-use crate::nemesis::{Change, Link};
+use crate::nemesis::{FaultAction, Link};
 use crate::protocol::{
     ClientGroup, ClientRequest, Configuration, Effect, Input, Key, Message, NodeId, RequestId,
     Ring, Timer, Value,
@@ -540,10 +540,10 @@ impl World for Simulation {
         self.client(process).group = Some(group);
     }
 
-    fn apply(&mut self, change: &Change) -> bool {
+    fn apply(&mut self, change: &FaultAction) -> bool {
         let changed = self.change(change);
         if let (true, Some(recording)) = (changed, &mut self.recording) {
-            recording.faults.extend(change.to_action().map(|action| (self.now, action)));
+            recording.faults.push((self.now, change.clone()));
         }
         changed
     }

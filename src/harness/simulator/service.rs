@@ -45,7 +45,6 @@ impl Processors {
 
 impl Simulation {
     /// Makes the nodes take time for their work from now on.
-    #[doc(hidden)]
     pub fn set_service_times(&mut self, times: ServiceTimes, seed: Seed) {
         self.processors = (times.cores > 0).then(|| {
             Box::new(Processors {

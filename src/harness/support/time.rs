@@ -13,18 +13,13 @@ pub const SECOND: Nanos = 1_000_000_000;
 /// Parses a duration such as `1.5s`, `20ms` or `2m 30s`.
 pub fn parse_duration(text: &str) -> Result<Nanos, String> {
     let text = text.trim();
-    // humantime accepts only whole numbers.
-    let split = text.find(|c: char| !(c.is_ascii_digit() || c == '.'));
-    if let (Some(split), true) = (split, text.contains('.')) {
-        let (number, unit) = text.split_at(split);
-        let number: f64 = number.parse().map_err(|_| format!("`{text}` is not a duration"))?;
-        let unit = parse_duration(&format!("1{}", unit.trim()))?;
-        return Ok((number * unit as f64).round() as Nanos);
-    }
-    let duration: Duration = humantime::parse_duration(text).map_err(|_| {
-        format!(
+    let duration = humantime::parse_duration(text).map_err(|error| match error {
+        humantime::DurationError::NumberOverflow => {
+            format!("`{text}` is too long, or has too many decimals")
+        }
+        _ => format!(
             "`{text}` is not a duration; expected a number with a unit, such as 20ms, 1.5s or 2m"
-        )
+        ),
     })?;
     Nanos::try_from(duration.as_nanos()).map_err(|_| format!("`{text}` is too long"))
 }
@@ -76,6 +71,25 @@ mod tests {
         }
         assert_eq!(parse_duration("0.25ms"), Ok(250_000));
         assert_eq!(show_duration(1_234_567), "1.23ms");
+    }
+
+    #[test]
+    fn the_parts_of_a_duration_add_up() {
+        let parts = [
+            ("1.5h", 5_400_000),
+            ("2h", 7_200_000),
+            ("30m", 1_800_000),
+            ("0.5m", 30_000),
+            ("30.5s", 30_500),
+            ("7ms", 7),
+        ];
+        for (one, first) in parts {
+            for (other, second) in parts {
+                for text in [format!("{one}{other}"), format!("{one} {other}")] {
+                    assert_eq!(parse_duration(&text), Ok((first + second) * MILLISECOND), "{text}");
+                }
+            }
+        }
     }
 
     #[test]

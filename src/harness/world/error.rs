@@ -119,24 +119,20 @@ fn of_set_up(what: &str, error: &io::Error) -> String {
 
 impl LiveError {
     /// A load was refused or stopped, for lack of room.
-    #[doc(hidden)]
     pub fn no_room(problem: String) -> Self {
         Self::SetUp { what: "the load", error: io::Error::other(NoRoom(problem)) }
     }
 
     /// Whether another attempt would harm the cluster.
-    #[doc(hidden)]
     pub fn is_lack_of_room(&self) -> bool {
         matches!(self, Self::SetUp { error, .. } if is_no_room(error))
     }
 
     /// An error if a signal has arrived while nodes were starting.
-    #[doc(hidden)]
     pub fn if_interrupted(cancel: Cancel) -> Result<(), Self> {
         if cancel.is_requested() { Err(Self::Interrupted) } else { Ok(()) }
     }
 
-    #[doc(hidden)]
     pub fn partition(error: io::Error) -> Self {
         Self::SetUp { what: "the partition", error }
     }

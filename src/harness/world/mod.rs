@@ -14,7 +14,7 @@ pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
 use self::servers::Servers;
 use crate::client::{Operation, Response};
-use crate::nemesis::{Change, Link, Occurrence};
+use crate::nemesis::{FaultAction, Link, Occurrence};
 use crate::protocol::{Key, NodeId, RequestId, Value};
 use crate::support::time::Nanos;
 
@@ -37,11 +37,10 @@ pub trait World {
     fn invoke(&mut self, process: u32, node: NodeId, operation: Operation);
 
     /// The next operations of a process are those of this group of clients.
-    #[doc(hidden)]
     fn set_group(&mut self, _process: u32, _group: crate::protocol::ClientGroup) {}
 
     /// Injects a part of a fault, or ends it. False if that changed nothing, or if this world does not support it.
-    fn apply(&mut self, change: &Change) -> bool;
+    fn apply(&mut self, change: &FaultAction) -> bool;
 
     /// Whether changes are still being carried out or checked. Only worlds in real time may say so.
     fn is_applying(&self) -> bool {

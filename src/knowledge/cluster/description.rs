@@ -11,7 +11,6 @@ use crate::topology::{Origin, Placement, Topology};
 
 /// A cluster of a system.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Deployment {
     /// The name of the system, such as `kafka`.
     pub system: String,
@@ -25,13 +24,11 @@ pub struct Deployment {
     pub notes: Vec<String>,
     /// Data that all clients need, whichever datasets they use, such as `system_auth`. Only its availability counts.
     pub(crate) dependencies: Vec<Dataset>,
-    #[doc(hidden)]
     pub knowledge: Knowledge,
 }
 
 /// Data that has settings of its own: a keyspace, a topic or a pool, or all data of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Dataset {
     /// Its name; empty if it is all data.
     pub name: String,

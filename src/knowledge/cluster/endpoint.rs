@@ -35,23 +35,17 @@ pub struct Access {
     pub login: Option<Login>,
     encryption: Encryption,
     /// What the programs that Quorate starts for this server are marked with, so that they end with the run.
-    #[doc(hidden)]
     pub mark: Option<Mark>,
     /// The path of the URL, such as a database; empty if there is none.
-    #[doc(hidden)]
     pub path: String,
     /// The options of the URL.
-    #[doc(hidden)]
     pub options: BTreeMap<&'static str, String>,
     /// The address of a server that has none in IPv4.
-    #[doc(hidden)]
     pub ipv6: Option<Ipv6Addr>,
     /// The address of a server that has moved since it was first reached.
     moved_to: Arc<RwLock<Option<IpAddr>>>,
-    #[doc(hidden)]
     pub steering: Arc<Steering>,
     /// The description of its cluster. It is here because programs construct clusters and members field by field.
-    #[doc(hidden)]
     pub spec: Option<Arc<ClusterSpec>>,
 }
 
@@ -122,7 +116,6 @@ impl fmt::Debug for Login {
 
 impl Access {
     /// Sends all later connections to another address.
-    #[doc(hidden)]
     pub fn move_to(&self, address: IpAddr) {
         *self.moved_to.write().unwrap_or_else(PoisonError::into_inner) = Some(address);
     }
@@ -132,7 +125,6 @@ impl Access {
     }
 
     /// Whether the caller only looks at the cluster, as `explain` does, and so needs to know how healthy it is.
-    #[doc(hidden)]
     pub fn is_inspection(&self) -> bool {
         self.spec.as_ref().is_some_and(|spec| spec.is_read_only)
     }
@@ -146,7 +138,6 @@ impl Access {
     }
 
     /// The same, where the certificate may have any name unless `checks_hostname`.
-    #[doc(hidden)]
     pub fn with_tls(
         login: Option<Login>,
         files: Option<&TlsFiles>,
@@ -159,13 +150,11 @@ impl Access {
     }
 
     /// The access to the server `host`, if the user has neither asked for TLS nor turned it off.
-    #[doc(hidden)]
     pub fn with_tls_if_offered(login: Option<Login>, host: &str) -> Self {
         Self { login, encryption: Encryption::IfOffered(Tls::unverified(host)), ..Self::default() }
     }
 
     /// The access to the nodes of a cluster that Quorate starts.
-    #[doc(hidden)]
     pub fn of_cluster(spec: Arc<ClusterSpec>) -> Self {
         Self { spec: Some(spec), ..Self::default() }
     }
@@ -197,7 +186,6 @@ impl Endpoint {
     }
 
     /// The error for a server that accepts connections, but closes them without an answer.
-    #[doc(hidden)]
     pub fn silent(&self) -> io::Error {
         let needs = if self.is_encrypted() {
             "a client certificate (--tls-cert)"
@@ -215,13 +203,11 @@ impl Endpoint {
     }
 
     /// Whether a protocol that negotiates TLS asks for it.
-    #[doc(hidden)]
     pub fn asks_for_tls(&self) -> bool {
         self.tls().is_some()
     }
 
     /// Whether a login may expose the password on a connection without TLS.
-    #[doc(hidden)]
     pub fn is_tls_off(&self) -> bool {
         matches!(self.access.encryption, Encryption::Off)
     }
@@ -244,7 +230,6 @@ impl Endpoint {
 }
 
 /// The error for a login that would expose the password. `why` is a clause, and `tls_off` is the option of the URL.
-#[doc(hidden)]
 pub fn exposed_password(why: &str, tls_off: &str) -> io::Error {
     let problem = format!(
         "the password was not sent: the connection has no TLS, and {why}; expected a server with TLS, or {tls_off} in \

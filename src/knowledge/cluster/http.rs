@@ -45,7 +45,6 @@ pub struct Answer {
 
 impl Answer {
     /// A response without an entity tag, for the tests of clients.
-    #[doc(hidden)]
     pub fn of(status: u16, body: &'static str) -> Self {
         Self { status, tag: None, body: body.into() }
     }
@@ -92,7 +91,6 @@ impl Http {
     }
 
     /// Like [`Self::send`], and also returns the headers.
-    #[doc(hidden)]
     pub async fn exchange(
         &mut self,
         to: Endpoint,

@@ -9,7 +9,6 @@ pub(crate) use quorums::{QuorumSize, Quorums, Versions};
 pub(crate) use settings::{BySetting, NamedSettings, variable_of};
 pub use settings::{Chosen, in_words};
 
-use quorate_harness::support::sorted::SortedMap;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use quorate_harness::nemesis::Moment;
 use quorate_harness::protocol::promise::Condition;
 use quorate_harness::support::escape::file_name;
 
-use crate::compat::interned;
+use crate::interned;
 
 #[derive(Debug, Clone)]
 pub struct OwnServer {
@@ -84,7 +83,7 @@ pub enum ServerInterface {
 #[derive(Debug, Clone, PartialEq)]
 pub struct HttpApi {
     /// By the names of their fields.
-    pub templates: SortedMap<&'static str, RequestTemplate>,
+    pub templates: BTreeMap<&'static str, RequestTemplate>,
     /// Their values are templates, which have variables in the place of secrets.
     pub headers: Vec<(String, String)>,
     /// The JSON pointer to the value in the response to a read; `None` if the body is the value.

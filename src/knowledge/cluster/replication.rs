@@ -44,13 +44,11 @@ impl Replication {
         "; expected more with --nodes (or with --node NAME, if files list them)";
 
     /// So many replicas in one data centre without a name.
-    #[doc(hidden)]
     pub fn new(total: usize) -> Result<Self, ReplicationError> {
         Ok(Self { total: checked(total)?, centres: Vec::new() })
     }
 
     /// So many replicas in each data centre. A single one may have an empty name.
-    #[doc(hidden)]
     pub fn in_centres(centres: Vec<(String, u16)>) -> Result<Self, ReplicationError> {
         match &centres[..] {
             [(name, total)] if name.is_empty() => Self::new(usize::from(*total)),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::spec::ClusterSpec;
 use super::view::{Discovered, Peer, View};
-use crate::compat::interned;
+use crate::interned;
 use crate::topology::Node;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -9,7 +9,6 @@ use crate::topology::{Node, Placement};
 
 /// What one node reports about itself and its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct View {
     /// The name of the product, such as `Valkey`.
     pub product: String,
@@ -38,24 +37,18 @@ pub struct View {
     /// What could not be found out, and what would help, as sentences.
     pub notes: Vec<String>,
     /// Why this user cannot create test data on the node, and what would help, as a clause.
-    #[doc(hidden)]
     pub read_only_reason: Option<String>,
     /// Why the node cannot take part although it answers, as a clause. It counts as down if another node can.
-    #[doc(hidden)]
     pub isolation: Option<String>,
     /// Data that all clients need, whichever datasets they use.
-    #[doc(hidden)]
     pub dependencies: Vec<Stored>,
-    #[doc(hidden)]
     pub knowledge: Knowledge,
     /// How long it waits for a silent leader before it replaces that, if it tells.
-    #[doc(hidden)]
     pub failover: Option<Nanos>,
 }
 
 /// A member of a cluster, as a node knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Peer {
     /// What identifies it within the cluster, whichever address leads to it; empty if only its address is known.
     pub id: String,
@@ -71,7 +64,6 @@ pub struct Peer {
 
 /// A keyspace or a topic of the user, or all data of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Stored {
     /// Its name; empty if it is all data.
     pub name: String,
@@ -82,18 +74,14 @@ pub struct Stored {
     /// Where the replicas are, as indices into the [members](View::members) of the same view.
     pub placement: Option<Placement>,
     /// The options of the settings that are known to have their defaults. Others that are missing are only assumed.
-    #[doc(hidden)]
     pub defaults: Vec<&'static str>,
     /// The names of the settings whose values are only assumed.
-    #[doc(hidden)]
     pub guesses: Vec<&'static str>,
-    #[doc(hidden)]
     pub impairments: Vec<Impairment>,
 }
 
 /// What the nodes of a cluster report together.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Discovered {
     /// The view of the primary, or else the most complete one, followed by the members that only other nodes know.
     pub merged: View,
@@ -128,13 +116,11 @@ impl Peer {
 
     /// An address at which to ask for a member, which may have several. It is no member itself, and follows them all in
     /// a view.
-    #[doc(hidden)]
     pub fn lead(address: &str) -> Self {
         Self { node: Node::new(""), ..Self::new("", "", address) }
     }
 
     /// Whether it is only a [lead](Self::lead).
-    #[doc(hidden)]
     pub fn is_lead(&self) -> bool {
         self.id.is_empty() && self.node.name.is_empty()
     }

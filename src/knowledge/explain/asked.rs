@@ -5,7 +5,7 @@ use quorate_harness::support::wording::{abridged, counted, plural};
 use super::{Change, Group, Question, Requirement, Requirements, Restart, Review, Severity, Unmet};
 use crate::cluster::{Deployment, Source};
 use crate::guarantee::Consistency;
-use crate::topology::{Clients, Domain, some_of};
+use crate::topology::{Domain, RegionClients, some_of};
 
 /// What the user has asked.
 #[derive(Debug, Clone, Copy, Default)]
@@ -23,7 +23,6 @@ pub struct Answers {
     /// What each group of the review misses, after the change if there is one.
     pub unmet: Option<Vec<Vec<Unmet>>>,
     /// The limits that a simulation has shown to be neither met nor missed.
-    #[doc(hidden)]
     pub undecided: Vec<crate::cluster::Unknown>,
     pub restart: Option<Restart>,
     pub change: Option<Change>,
@@ -43,7 +42,6 @@ pub(super) fn as_nodes(names: &[String]) -> String {
 
 impl Group {
     /// A clause about it, with its datasets if they have names.
-    #[doc(hidden)]
     pub fn about(&self, clause: &str) -> String {
         match &self.datasets[..] {
             [] => clause.to_owned(),
@@ -53,10 +51,11 @@ impl Group {
 
     /// Why the loss of so many hosts stops it, where each rack is a host.
     fn stopped_by_hosts(&self, failures: u16) -> Option<Unmet> {
-        let sets =
-            self.answer.tolerance.clients.iter().flat_map(|Clients { reads, writes, .. }| {
+        let sets = self.answer.tolerance.clients.iter().flat_map(
+            |RegionClients { reads, writes, .. }| {
                 [reads, writes].into_iter().filter_map(|sets| sets.smallest(Domain::Rack))
-            });
+            },
+        );
         let hosts = sets.min_by_key(|set| set.len()).filter(|set| set.len() <= failures.into())?;
         let why = format!(
             "members share hosts, so losing {} stops operations; if they do not, give their racks",
@@ -68,14 +67,12 @@ impl Group {
 
 impl Review {
     /// A clause for each dataset that cannot be served.
-    #[doc(hidden)]
     pub fn problems(&self) -> impl Iterator<Item = String> {
         self.invalid.iter().map(|(name, problem)| format!("{name} cannot be served: {problem}"))
     }
 }
 
 impl Deployment {
-    #[doc(hidden)]
     pub fn answers(
         &self,
         review: &Review,

@@ -21,7 +21,6 @@ pub struct Ruled {
 }
 
 impl Deployment {
-    #[doc(hidden)]
     pub fn diagram(&self, review: &Review, question: &Question) -> Result<Diagram, String> {
         let worst = review.groups[0].datasets.first().map_or("", String::as_str);
         let (strictest, mut replicas, mut datasets) = (self.strictest()?, Vec::new(), Vec::new());

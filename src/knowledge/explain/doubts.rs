@@ -1,7 +1,7 @@
 //! What the input leaves open, and the other clusters that it may therefore describe.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use quorate_harness::support::wording::{counted, plural};
 
 use super::asked::as_nodes;
@@ -77,7 +77,7 @@ impl Deployment {
     }
 
     fn unknown_settings(&self, system: &'static System) -> Vec<Unknown> {
-        let (behaviour, mut seen, mut all) = (&system.behaviour, SortedSet::new(), Vec::new());
+        let (behaviour, mut seen, mut all) = (&system.behaviour, BTreeSet::new(), Vec::new());
         for dataset in &self.datasets {
             for (setting, value, is_default) in self.assumed_settings(dataset) {
                 let option = setting.option;
@@ -164,7 +164,7 @@ impl Deployment {
             Otherwise::Replicas if system.is_sized_in_nodes() => return self.with_other_size(),
             Otherwise::Replicas => self.with_other_factors(),
             Otherwise::Down(names) => changed(&|other| {
-                let names: SortedSet<&String> = names.iter().collect();
+                let names: BTreeSet<&String> = names.iter().collect();
                 for node in &mut other.topology.nodes {
                     node.is_down |= names.contains(&node.name);
                 }
@@ -220,7 +220,7 @@ impl Deployment {
         let is_free = |node: &Node| !node.is_down && !node.roles.iter().any(|it| it.is_separate());
         let mut hosts = self.topology.such(|node| node.has_data() && is_free(node));
         let busy = self.busy_node();
-        hosts.stable_sort_by_key(|node| Some(*node) != busy);
+        hosts.sort_by_key(|node| Some(*node) != busy);
         for (controller, host) in separate.into_iter().zip(hosts) {
             // A node without roles counts for nothing, and the indices of the others stay.
             let roles = std::mem::take(&mut self.topology.nodes[controller].roles);

@@ -38,7 +38,6 @@ impl Fact {
 
 impl Deployment {
     /// The replicas of a dataset and each of its settings; `None` if these are invalid.
-    #[doc(hidden)]
     pub fn facts(&self, dataset: &Dataset) -> Option<Vec<Fact>> {
         let config = self.config(dataset).ok()?;
         let choice = config.choice().ok()?;

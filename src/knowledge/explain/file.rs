@@ -1,6 +1,7 @@
 //! A deployment as a TOML file.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
@@ -216,7 +217,7 @@ fn dataset(
         let nodes = names.iter().map(index).collect::<Result<Vec<_>, _>>()?;
         let counted = Replication::new(nodes.len()).map_err(|error| error.to_string())?;
         let expected = replicas.get_or_insert(counted).total();
-        if nodes.iter().collect::<SortedSet<_>>().len() != usize::from(expected) {
+        if nodes.iter().collect::<BTreeSet<_>>().len() != usize::from(expected) {
             return Err(format!(
                 "partition {number} is on {}; expected {expected} distinct nodes",
                 names.join(", ")

@@ -3,15 +3,16 @@
 #[cfg(test)]
 mod damage;
 
+use std::collections::BTreeSet;
+
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::uses::{Bearing, Method, Omission};
 
 use super::{Answers, Asked, Question, Requirements};
 use crate::cluster::{Blocks, Deployment, Otherwise, Unknown};
 use crate::databases::settings::System;
 use crate::topology::Origin;
-use crate::workloads::RunSpec;
+use crate::workloads::Workload;
 
 /// With more combinations of unknown facts, the gate is inconclusive.
 const COMBINATIONS_MAX: usize = 2000;
@@ -36,7 +37,7 @@ pub enum Outcome {
 
 impl Conclusion {
     /// For the runbook of a server whose quorums are unknown, so that it has no deployment.
-    pub fn of_runbook(workload: &RunSpec) -> Self {
+    pub fn of_runbook(workload: &Workload) -> Self {
         let guaranteed = workload.guaranteed();
         let result = super::asked::of_runbook(&Requirements::default().unmet_by(&guaranteed));
         let outcome = match (result, nothing_to_keep(guaranteed.consistency.condition)) {
@@ -149,7 +150,7 @@ fn unanswered(review: &super::Review, question: &Question, asked: &Asked<'_>) ->
 }
 
 /// What a runbook takes for granted of a store whose rule for tombstones is unknown.
-fn kept_tombstones(workload: &RunSpec) -> Option<Unknown> {
+fn kept_tombstones(workload: &Workload) -> Option<Unknown> {
     let is_open = workload.runbook()?.returns_old_data() && workload.config.gc_grace().is_none();
     let remedy = "Quorate does not know when this store purges them, so look that up";
     is_open.then(|| {
@@ -157,7 +158,7 @@ fn kept_tombstones(workload: &RunSpec) -> Option<Unknown> {
     })
 }
 
-fn unknown_rebuild(workload: &RunSpec) -> Option<Unknown> {
+fn unknown_rebuild(workload: &Workload) -> Option<Unknown> {
     let is_open =
         workload.runbook()?.has_rebuild() && workload.config.upkeep().transfers().rebuild.is_none();
     is_open.then(|| {
@@ -179,7 +180,6 @@ fn nothing_to_keep(guaranteed: Condition) -> Option<Unknown> {
 
 impl Deployment {
     /// The outcome of the answers for this cluster; `None` if nothing was asked.
-    #[doc(hidden)]
     pub fn conclude(
         &self,
         review: &super::Review,
@@ -225,7 +225,7 @@ impl Deployment {
         let mut open = deciding(&blocking);
         let mut left = COMBINATIONS_MAX;
         // Many files may leave the same settings open.
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         let mut distinct = blocking.clone();
         distinct.retain(|one| !matches!(&one.otherwise, Otherwise::Set(settings) if !seen.insert(settings.clone())));
         if open.is_empty() && distinct.len() > 1 && !trial.all_pass(self, &distinct, &mut left) {
@@ -244,7 +244,6 @@ impl Deployment {
     }
 
     /// What may make any answer wrong, for a user who has asked for no gate.
-    #[doc(hidden)]
     pub fn caveats(&self) -> Vec<Unknown> {
         let is_grave = |one: &&Unknown| {
             matches!(one.otherwise, Otherwise::Anything) && one.blocks == Blocks::Every
@@ -253,7 +252,6 @@ impl Deployment {
     }
 
     /// The number of replicas, if it is a guess about nodes that the user has given.
-    #[doc(hidden)]
     pub fn guessed_factor(&self) -> Option<Unknown> {
         let system = System::named(&self.system).filter(|system| !system.is_sized_in_nodes())?;
         let has_nodes = self.topology.nodes.iter().any(|it| it.origins.member != Origin::Assumed);

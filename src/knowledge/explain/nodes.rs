@@ -1,8 +1,6 @@
 //! The nodes of a deployment, from options.
 
-use std::collections::BTreeSet;
-
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Options;
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Source, Unknown};
@@ -312,7 +310,7 @@ impl Options {
         if topology.nodes.iter().any(|node| !node.rack.is_empty()) {
             return Err("--racks: the nodes already have racks; expected one of the two".to_owned());
         }
-        let mut turns = SortedMap::new();
+        let mut turns = BTreeMap::new();
         for node in &mut topology.nodes {
             let turn: &mut usize =
                 turns.entry((node.region.clone(), node.is_member())).or_default();
@@ -377,7 +375,7 @@ impl Deployment {
     /// Members on one host fail together. Racks say more, so hosts only count if there are none.
     fn count_hosts_as_racks(&mut self) {
         let Self { topology, knowledge, notes, .. } = self;
-        let hosts: SortedSet<&String> = knowledge.hosts.values().collect();
+        let hosts: BTreeSet<&String> = knowledge.hosts.values().collect();
         if hosts.len() == knowledge.hosts.len()
             || topology.nodes.iter().any(|it| !it.rack.is_empty())
         {

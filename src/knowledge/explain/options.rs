@@ -9,7 +9,6 @@ use crate::topology::{Origin, Placement, some_of};
 
 /// A cluster as the command line describes it. Lists of nodes, racks and regions are as the user typed them.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The system; `None` to take it from the files.
     pub system: Option<String>,

@@ -1,7 +1,7 @@
 //! What the risks of Kubernetes mean for a dataset. Each is judged by the system's own rule, with its nodes taken away.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use quorate_harness::support::wording::counted;
 
 use super::{Question, Requirement, Requirements, Severity, Weakness, operations};
@@ -107,7 +107,7 @@ impl Deployment {
                 layout.service(self.clients_in(question), &is_down)
             })?;
             // Pods of different kinds may always share a machine. That is no further weakness if one alone stops the dataset.
-            let kinds: SortedSet<_> =
+            let kinds: BTreeSet<_> =
                 nodes.iter().filter(|node| is_hit(node)).map(|node| &node.roles).collect();
             let is_told = spare == 0 && kinds.len() == risk.nodes.len();
             let stops = (now.reads && !left.reads, now.writes && !left.writes);
@@ -132,7 +132,7 @@ impl Deployment {
         if all.iter().any(|it| it.risk.kind == RiskKind::OneMachine) {
             all.retain(|it| it.risk.kind != RiskKind::PreferablyApart);
         }
-        all.stable_sort_by_key(|exposure| exposure.weakness.severity);
+        all.sort_by_key(|exposure| exposure.weakness.severity);
         Ok(all)
     }
 }

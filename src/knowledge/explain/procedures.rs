@@ -1,14 +1,13 @@
 //! Finds the rows of `procedures.toml` that apply to a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use serde::Deserialize;
 
 use crate::cluster::{Deployment, Platform};
 
-static TABLE: LazyLock<SortedMap<String, Section>> = LazyLock::new(|| {
+static TABLE: LazyLock<BTreeMap<String, Section>> = LazyLock::new(|| {
     toml::from_str(include_str!("procedures.toml")).expect("the table of procedures is valid")
 });
 
@@ -81,7 +80,7 @@ struct Section {
     #[serde(default)]
     set_commands: BTreeMap<String, String>,
     #[serde(flatten)]
-    rows: SortedMap<Task, Row>,
+    rows: BTreeMap<Task, Row>,
 }
 
 impl Section {
@@ -116,7 +115,7 @@ impl Procedures {
         let special = platform.and_then(|platform| TABLE.get(&format!("{name}-on-{platform}")));
         let own = special.or(TABLE.get(&name));
         // A command finds its server by the default port or unit, which may be another member's on a shared host.
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         let members = topology.nodes.iter().filter(|node| node.is_member());
         let has_own_hosts = members
             .filter_map(|node| knowledge.hosts.get(&node.name))

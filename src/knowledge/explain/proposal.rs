@@ -1,7 +1,6 @@
 //! Searches for the fewest other options with which a gate passes.
 
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sort::StableSort as _;
 
 use super::{Asked, Options, Outcome, Question, Requirements, Review, Weakness};
 use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
@@ -248,7 +247,6 @@ impl Search<'_> {
 
 impl Deployment {
     /// Drops the remedies with which a dataset would miss a requirement that it meets now.
-    #[doc(hidden)]
     pub fn check_remedies(
         &self,
         review: &mut Review,
@@ -346,7 +344,6 @@ impl Deployment {
 
 impl DatabaseSettings<'_> {
     /// The option and the value of each setting that is another one than in `old`.
-    #[doc(hidden)]
     pub fn changes_from(&self, old: &Self) -> Vec<(String, String)> {
         let all = self.system.settings.iter().zip(&self.values).zip(&old.values);
         all.filter(|((_, new), old)| new != old)
@@ -355,7 +352,6 @@ impl DatabaseSettings<'_> {
     }
 
     /// Itself, and then some hundred other settings that are advisable, those with the fewest changes first.
-    #[doc(hidden)]
     pub fn nearest_first(&self) -> Vec<Self> {
         let (behaviour, mut all) = (&self.system.behaviour, vec![self.clone()]);
         let mut next = 0;
@@ -376,7 +372,7 @@ impl DatabaseSettings<'_> {
         // A majority stays one when the cluster grows, and a level such as TWO does not.
         let is_fixed =
             |value: &&Value| !matches!(value, Value::Word("QUORUM" | "quorum" | "majority"));
-        all.stable_sort_by_key(|it| {
+        all.sort_by_key(|it| {
             (
                 it.values.iter().zip(&self.values).filter(|(new, old)| new != old).count(),
                 it.values.iter().filter(is_fixed).count(),

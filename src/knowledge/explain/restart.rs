@@ -1,6 +1,5 @@
 //! Rolling restarts.
 
-use quorate_harness::support::sort::StableSort as _;
 use serde::Serialize;
 
 use super::step::{Step, Steps};
@@ -12,7 +11,6 @@ use crate::topology::{Domain, Node, Placement, Role};
 
 /// How all live nodes can be restarted without stopping reads or writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Restart {
     /// The nodes that may be down together, step by step; empty if there is no such order.
     pub steps: Vec<Vec<String>>,
@@ -23,10 +21,8 @@ pub struct Restart {
     /// The nodes that the steps leave out, since they count as down.
     pub(crate) left_out: Vec<String>,
     /// What to do for these steps.
-    #[doc(hidden)]
     pub plan: Vec<Step>,
     /// What to know before following the plan.
-    #[doc(hidden)]
     pub notes: Vec<String>,
 }
 
@@ -74,7 +70,7 @@ impl Deployment {
         }
         steps.retain(|step| !step.is_empty());
         let primaries = self.primaries(system);
-        steps.stable_sort_by_key(|step| step.iter().any(|node| primaries.contains(node)));
+        steps.sort_by_key(|step| step.iter().any(|node| primaries.contains(node)));
         let steps: Vec<Vec<String>> = steps.iter().map(|step| self.names(step)).collect();
         let mut managed = self.clone();
         for group in &review.groups {
@@ -141,7 +137,7 @@ impl Deployment {
                 behind.extend(sets.iter_mut().flat_map(|set| set.lagging.drain(..)));
             }
         }
-        behind.stable_sort();
+        behind.sort_unstable();
         behind.dedup();
         (healthy, behind)
     }

@@ -1,8 +1,6 @@
 //! What holds for all datasets of a deployment. Equal ones are grouped, and the worst come first.
 
-use std::collections::BTreeSet;
-
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::platform::Exposure;
 use super::{Answer, Guarantee, Question, Weakness};
@@ -14,7 +12,6 @@ use crate::workloads::Remedies;
 
 /// What holds for a deployment.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Review {
     /// Its datasets, the worst first. There is at least one group.
     pub groups: Vec<Group>,
@@ -26,7 +23,6 @@ pub struct Review {
 
 /// Datasets with the same settings that tolerate equally many failures.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Group {
     /// Their names; empty if the deployment has no named ones.
     pub datasets: Vec<String>,
@@ -37,7 +33,6 @@ pub struct Group {
     /// What can go wrong, the worst first.
     pub weaknesses: Vec<Weakness>,
     /// Whether only its availability counts: it is data that all clients need, or has the strictest settings of any node.
-    #[doc(hidden)]
     pub is_only_needed: bool,
     /// The risks of Kubernetes among its weaknesses.
     pub(super) exposures: Vec<Exposure>,
@@ -72,8 +67,8 @@ impl Review {
 #[derive(Default)]
 struct Reviewer {
     /// By the settings, since thousands of topics have only a few.
-    known: SortedMap<String, (Guarantee, Remedies)>,
-    groups: SortedMap<(String, Vec<Option<usize>>, bool), Group>,
+    known: BTreeMap<String, (Guarantee, Remedies)>,
+    groups: BTreeMap<(String, Vec<Option<usize>>, bool), Group>,
     notes: Vec<String>,
     /// Whether to look for stronger settings, which takes most of the time.
     has_remedies: bool,
@@ -185,7 +180,6 @@ impl Deployment {
     }
 
     /// A review without remedies.
-    #[doc(hidden)]
     pub fn survey(&self, question: &Question) -> Result<Review, String> {
         self.review_with(question, false)
     }

@@ -52,7 +52,6 @@ impl Deployment {
     }
 
     /// The same if the simulator has at least so many of its nodes.
-    #[doc(hidden)]
     pub fn simulated_on(&self, count: u16) -> Result<(DatabaseConfig, Option<String>), String> {
         let dataset = &self.only_dataset()?;
         let config = self.config(dataset)?;

@@ -40,7 +40,6 @@ struct Difference {
 impl Deployment {
     /// Gives the installed system of a workload the replicas and the settings of this deployment. Returns a sentence on
     /// what the run leaves out. A setting of the guarantee is never left out, since the result would be about another cluster.
-    #[doc(hidden)]
     pub fn start(&self, system: &System, file: &mut File) -> Result<String, StartError> {
         let dataset = self.only_dataset().map_err(StartError::Deployment)?;
         let wanted = self.config(&dataset).map_err(StartError::Deployment)?;
@@ -141,7 +140,7 @@ fn native(difference: &Difference) -> String {
 
 /// The settings in which the cluster that a workload starts differs from the wanted one.
 fn differences(wanted: &DatabaseConfig, file: &File) -> Result<Vec<Difference>, StartError> {
-    let workload = file.to_spec()?;
+    let workload = file.resolve_to_run()?;
     let Some(real @ RealCluster { system, .. }) = workload.real() else {
         return Ok(Vec::new());
     };

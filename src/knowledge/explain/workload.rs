@@ -6,12 +6,11 @@ use super::Options;
 use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::settings::protocol;
 use crate::topology::{Node, NodeOrigins, Origin, Topology};
-use crate::workloads::{RunSpec, Target, name};
+use crate::workloads::{Target, Workload, name};
 
 impl Options {
     /// The cluster of a run; `None` if Quorate has no rule for it, or if it must be asked.
-    #[doc(hidden)]
-    pub fn of_run(workload: &RunSpec) -> Option<Self> {
+    pub fn of_run(workload: &Workload) -> Option<Self> {
         let described = |deployment| Self { discovered: Some(deployment), ..Self::default() };
         let options = match (&workload.target, &workload.database) {
             (Target::Simulated, Some(database)) => Self::from(&database.choice().database_config()),
@@ -27,9 +26,8 @@ impl Options {
     }
 
     /// The same cluster, with the replicas that the runbook of a run begins with.
-    #[doc(hidden)]
     #[must_use]
-    pub fn at_start_of(mut self, workload: &RunSpec) -> Self {
+    pub fn at_start_of(mut self, workload: &Workload) -> Self {
         if let Some(factor) = workload.runbook().and_then(Runbook::first_factor) {
             self.replicas = Replication::new(factor.into()).ok();
             if self.counts.is_empty() && self.discovered.is_none() && self.files.is_empty() {
@@ -40,7 +38,7 @@ impl Options {
     }
 }
 
-fn of_protocol(workload: &RunSpec) -> Option<Deployment> {
+fn of_protocol(workload: &Workload) -> Option<Deployment> {
     let config = &*workload.at_start(&workload.config);
     let mut nodes = Vec::new();
     for (place, name) in workload.node_names.iter().take(config.n.into()).enumerate() {

@@ -16,7 +16,6 @@ use crate::workloads::Remedies;
 
 /// What the settings of a dataset guarantee.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Guarantee {
     /// The settings.
     pub config: DatabaseConfig,
@@ -35,10 +34,8 @@ pub struct Guarantee {
     /// Sentences about settings that do not do what they seem to.
     pub warnings: Vec<String>,
     /// How to replace and restore nodes safely, and when to repair them.
-    #[doc(hidden)]
     pub upkeep: Vec<String>,
     /// What holds at each step of a runbook.
-    #[doc(hidden)]
     pub steps: Vec<StepAnswer>,
     /// Why `promise` is less than the settings guarantee by themselves.
     pub(crate) breach: Option<Breach>,
@@ -59,7 +56,6 @@ impl Guarantee {
 
 /// The guarantee for the clients in a region.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Within {
     /// The region.
     pub region: String,
@@ -71,7 +67,6 @@ pub struct Within {
 
 /// What a dataset guarantees and tolerates.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Answer {
     /// What its settings guarantee.
     pub guarantee: Guarantee,

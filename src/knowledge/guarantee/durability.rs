@@ -12,7 +12,7 @@ use quorate_harness::protocol::{Configuration, Object};
 use super::Cause;
 use crate::cluster::own_server::Versions;
 use crate::databases::settings::DatabaseSettings;
-use crate::workloads::{DurabilityPromise, RunSpec};
+use crate::workloads::{DurabilityPromise, Workload};
 
 /// Why a cluster can lose an acknowledged write under these hazards; `None` if it cannot. `promise` is its consistency
 /// under them, and `settings` are those of the database that `config` models.
@@ -85,7 +85,7 @@ impl OfRun {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// What becomes of acknowledged writes under its own faults, if `promise` is its guarantee.
     pub(crate) fn acknowledged_writes(&self, promise: &Promise) -> OfRun {
         if self.includes_durability(promise.condition) {

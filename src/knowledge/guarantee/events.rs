@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::Breach;
 use super::breach::Explanation;
-use crate::workloads::RunSpec;
+use crate::workloads::Workload;
 
 /// Three periods of Cassandra's commit log. It holds writes back once a sync is half a period late.
 const SYNCED_WITHIN: Nanos = 30 * SECOND;
@@ -36,7 +36,7 @@ pub struct StepAnswer {
 /// The events of a workload, on replicas with certain settings.
 #[derive(Clone, Copy)]
 pub(super) struct Events<'a> {
-    pub(super) workload: &'a RunSpec,
+    pub(super) workload: &'a Workload,
     pub(super) config: &'a Configuration,
     /// What the settings guarantee to all clients.
     pub(super) across: Condition,
@@ -44,7 +44,7 @@ pub(super) struct Events<'a> {
     pub(super) unsynced_for: Nanos,
 }
 
-impl RunSpec {
+impl Workload {
     /// A killed node of a cluster that `buffers_writes` may lose a write of any age.
     pub(super) fn events<'a>(
         &'a self,

@@ -9,9 +9,9 @@ use quorate_harness::protocol::{Configuration, Object};
 
 use crate::databases::live::RealCluster;
 use crate::databases::settings::DatabaseConfig;
-use crate::workloads::RunSpec;
+use crate::workloads::Workload;
 
-impl RunSpec {
+impl Workload {
     /// Whether it kills nodes of a real system that keep acknowledged writes in memory.
     pub(crate) fn kills_buffers(&self) -> bool {
         let is_buffered = |RealCluster { system, modes, spec }: &RealCluster| {

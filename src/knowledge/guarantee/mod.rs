@@ -3,7 +3,7 @@
 //! ```text
 //! Deployment + Question ─▶ Answer ─┐
 //!                                  ├─▶ Guaranteed ─▶ Requirements::check ─▶ a Cause for each miss ─▶ sentences
-//! RunSpec ─────────────────────────┘
+//! Workload ─────────────────────────┘
 //! ```
 //!
 //! The theory of each protocol is in `model/protocol`, and the rule of each database in its `settings.rs`. This module

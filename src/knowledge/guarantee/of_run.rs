@@ -7,9 +7,9 @@ use super::durability::OfRun;
 use super::{Breach, Cause, Consistency, Failure, Guaranteed, StepAnswer};
 use crate::databases::live::Existing;
 use crate::databases::settings::DatabaseSettings;
-use crate::workloads::{RunSpec, Target, promise_for_objects};
+use crate::workloads::{Target, Workload, promise_for_objects};
 
-impl RunSpec {
+impl Workload {
     /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
     pub fn promise(&self) -> Promise {
         let (store, strongest) =
@@ -98,7 +98,6 @@ impl RunSpec {
     }
 
     /// What holds at each step of its runbook.
-    #[doc(hidden)]
     pub fn step_answers(&self) -> Vec<StepAnswer> {
         let Some(config) = self.replicas_under_events() else { return Vec::new() };
         self.events(&config, self.promise_of_settings().condition, self.buffers_writes()).steps()

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_harness::nemesis::{Change, Comeback, StoreEvent};
+use quorate_harness::nemesis::{Comeback, FaultAction, StoreEvent};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::{
     ClientGroup, Key, NodeId, NodeSet, Replacement, Retries, Ring, Upkeep,
@@ -17,7 +17,7 @@ use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
-use crate::workloads::{File, RunSpec};
+use crate::workloads::{File, Workload};
 
 const NODES: usize = 5;
 
@@ -198,12 +198,12 @@ impl Search<'_> {
         self.each(|world| [nodes.iter().fold(world, |world, node| world.set(node, 0))]);
     }
 
-    fn undergo(&mut self, change: &Change, next: Ring) {
+    fn undergo(&mut self, change: &FaultAction, next: Ring) {
         let (ring, only) = (self.state.ring, |node: NodeId| NodeSet::from_iter([node]));
         let (old, new) = (ring.replicas(self.key), next.replicas(self.key));
         let is_scylla = self.rules.replacement == Replacement::DataCentre;
         match *change {
-            Change::Kill { ref nodes, .. } if self.is_periodic => {
+            FaultAction::Kill { ref nodes, .. } if self.is_periodic => {
                 let node = nodes[0];
                 self.each(|world| {
                     [
@@ -212,10 +212,12 @@ impl Search<'_> {
                     ]
                 });
             }
-            Change::Stop(ref nodes) => self.each(|world| [world.set(nodes[0], world.of(nodes[0]))]),
-            Change::RemoveMembers(_)
-            | Change::Event(StoreEvent::Leave(_) | StoreEvent::RemoveDead(_)) => {
-                let is_dead = matches!(change, Change::Event(StoreEvent::RemoveDead(_)));
+            FaultAction::Stop(ref nodes) => {
+                self.each(|world| [world.set(nodes[0], world.of(nodes[0]))]);
+            }
+            FaultAction::RemoveMembers(_)
+            | FaultAction::Event(StoreEvent::Leave(_) | StoreEvent::RemoveDead(_)) => {
+                let is_dead = matches!(change, FaultAction::Event(StoreEvent::RemoveDead(_)));
                 let (gone, gaining) = (ring.members.difference(next.members), new.difference(old));
                 if is_scylla {
                     let dirty = std::mem::take(&mut self.dirty).intersection(self.state.up());
@@ -237,11 +239,12 @@ impl Search<'_> {
                 self.erase(gone);
                 self.rebuilt = self.rebuilt.difference(gone);
             }
-            Change::AddMembers(_) | Change::Event(StoreEvent::Join { has_data: true, .. }) => {
+            FaultAction::AddMembers(_)
+            | FaultAction::Event(StoreEvent::Join { has_data: true, .. }) => {
                 self.copy_from_one(old.difference(new), new.difference(old));
                 self.dirty = self.dirty.union(ring.members);
             }
-            Change::Event(StoreEvent::LoseDisk(node, how)) => {
+            FaultAction::Event(StoreEvent::LoseDisk(node, how)) => {
                 self.erase(only(node));
                 self.rebuilt = self.rebuilt.without(node);
                 let (own, local) = (
@@ -257,14 +260,14 @@ impl Search<'_> {
                     self.copy_from_one(old.without(node), own);
                 }
             }
-            Change::Event(StoreEvent::BackUp(node)) => self.each(|mut world| {
+            FaultAction::Event(StoreEvent::BackUp(node)) => self.each(|mut world| {
                 world.backups[usize::from(node)] = world.of(node);
                 [world]
             }),
-            Change::Event(StoreEvent::Restore(node)) => {
+            FaultAction::Event(StoreEvent::Restore(node)) => {
                 self.each(|world| [world.set(node, world.backups[usize::from(node)])]);
             }
-            Change::Event(StoreEvent::Repair) => {
+            FaultAction::Event(StoreEvent::Repair) => {
                 let up = old.intersection(self.state.up());
                 let lacking = |world: World| {
                     up.iter().filter(|it| world.of(*it) < world.latest(up)).collect()
@@ -274,8 +277,8 @@ impl Search<'_> {
                     self.purged_before = self.now.saturating_sub(age);
                 }
             }
-            Change::Event(StoreEvent::Cleanup(nodes)) => self.erase(nodes.difference(old)),
-            Change::Event(StoreEvent::Rebuild(nodes)) => {
+            FaultAction::Event(StoreEvent::Cleanup(nodes)) => self.erase(nodes.difference(old)),
+            FaultAction::Event(StoreEvent::Rebuild(nodes)) => {
                 let centre = nodes
                     .iter()
                     .map(|node| ring.centre_of(node))
@@ -319,7 +322,7 @@ impl Search<'_> {
 }
 
 /// Whether some read can miss an acknowledged write, or find deleted data.
-fn is_unsafe(workload: &RunSpec, runbook: &Runbook, levels: [&str; 2], is_periodic: bool) -> bool {
+fn is_unsafe(workload: &Workload, runbook: &Runbook, levels: [&str; 2], is_periodic: bool) -> bool {
     let (state, steps) = runbook.start();
     let look = Step { work: Work::Wait, serves: false, ..runbook.steps[0].clone() };
     let mut seen = BTreeSet::new();
@@ -379,8 +382,8 @@ const IN_TWO_CENTRES: &str = "clients in us; clients in eu; clients write EACH_Q
 /// A workload with a random runbook, its levels, and whether its commit log is synced periodically.
 fn draw(
     rng: &mut Rng,
-    parsed: &mut BTreeMap<String, RunSpec>,
-) -> (RunSpec, [&'static str; 2], bool) {
+    parsed: &mut BTreeMap<String, Workload>,
+) -> (Workload, [&'static str; 2], bool) {
     let shapes = [
         ("rf = 3", ["QUORUM"; 2], "wait 1m"),
         ("rf = 3\nnodes = 4", ["QUORUM"; 2], "wait 1m"),
@@ -401,10 +404,7 @@ fn draw(
          settings = {{ read = \"{read}\", write = \"{write}\", commitlog_sync = \"{sync}\", timestamps = \"client\" }}"
     );
     let parse = |text: &String| {
-        File::parse("".as_ref(), text)
-            .expect("it is TOML")
-            .to_simulated_spec()
-            .expect("it is valid")
+        File::parse("".as_ref(), text).expect("it is TOML").resolve().expect("it is valid")
     };
     let mut workload = parsed.entry(text).or_insert_with_key(parse).clone();
     let factor = workload.runbook().expect("it has one").start().0.ring.replication_factor;

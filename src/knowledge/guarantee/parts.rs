@@ -40,7 +40,6 @@ impl Consistency {
 }
 
 impl Answer {
-    #[doc(hidden)]
     pub fn guaranteed(&self) -> Guaranteed {
         let guarantee = &self.guarantee;
         let mut durability = Vec::new();

@@ -10,11 +10,10 @@ use quorate_harness::runbook::Runbook;
 use quorate_harness::uses::{Method, Omission};
 
 use crate::databases::settings::{DatabaseSettings, Growth};
-use crate::workloads::RunSpec;
+use crate::workloads::Workload;
 
 /// The circumstances that an answer is for.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Question {
     /// The faults to assume besides partitions and processes that die.
     pub hazards: Hazards,
@@ -23,13 +22,12 @@ pub struct Question {
     /// The probability that each node is down.
     pub failure: Option<Vec<f64>>,
     /// The run whose clients and faults are meant. It is only read, and this type is promised to be safe to unwind.
-    pub(crate) workload: Option<Arc<AssertUnwindSafe<RunSpec>>>,
+    pub workload: Option<Arc<AssertUnwindSafe<Workload>>>,
 }
 
 impl Question {
     /// The clients and the faults of a run.
-    #[doc(hidden)]
-    pub fn of(workload: &RunSpec) -> Self {
+    pub fn of(workload: &Workload) -> Self {
         let mut hazards = workload.hazards_of_faults();
         if workload.is_real() {
             // The model of a database has registers, even if its clients use logs or queues.
@@ -45,13 +43,11 @@ impl Question {
         }
     }
 
-    #[doc(hidden)]
     pub fn has_runbook(&self) -> bool {
         self.workload.as_ref().is_some_and(|workload| workload.runbook().is_some())
     }
 
     /// The faults and the settings of servers that theory does not model.
-    #[doc(hidden)]
     pub fn omissions(&self) -> Vec<Omission> {
         self.workload
             .iter()
@@ -79,7 +75,7 @@ impl Question {
     pub(super) fn replicas_under_events(
         &self,
         choice: &DatabaseSettings<'_>,
-    ) -> Result<Option<(&RunSpec, Configuration)>, String> {
+    ) -> Result<Option<(&Workload, Configuration)>, String> {
         let Some(workload) =
             self.workload.as_ref().filter(|run| run.has_store_events() || run.has_deletes())
         else {

@@ -1,10 +1,11 @@
 //! Searches for the changes that make a runbook safe. Each candidate is read and analysed like the runbook itself.
 
-use quorate_harness::nemesis::{Change, StoreEvent};
+use std::collections::BTreeMap;
+
+use quorate_harness::nemesis::{FaultAction, StoreEvent};
 use quorate_harness::promise::Condition;
 use quorate_harness::runbook::analysis::{Blame, Breach, Found, Harm};
 use quorate_harness::runbook::{Runbook, Step};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::support::wording::counted;
 
@@ -32,7 +33,7 @@ struct Edit {
 
 /// By the line of the original text.
 #[derive(Debug, Clone, Default)]
-struct Edits(SortedMap<usize, Edit>);
+struct Edits(BTreeMap<usize, Edit>);
 
 impl Edit {
     fn new(before: &[&str], instead: Option<&str>, after: &[&str]) -> Self {
@@ -255,8 +256,9 @@ impl Events<'_> {
         all.extend(
             later.clone().take(PLACES_MAX).map(|step| (step, Edit::new(&["repair"], None, &[]))),
         );
-        let is_return =
-            |step: &&Step| step.faults().iter().any(|it| matches!(it.change, Change::Start(_)));
+        let is_return = |step: &&Step| {
+            step.faults().iter().any(|it| matches!(it.change, FaultAction::Start(_)))
+        };
         let returns = later
             .filter(is_return)
             .take(PLACES_MAX)
@@ -280,7 +282,7 @@ impl Events<'_> {
     /// The name of the node that a step is about; empty if there is none.
     fn node_of(self, step: &Step) -> String {
         let node = step.faults().iter().find_map(|fault| match fault.change {
-            Change::Event(StoreEvent::Restore(node)) => Some(node),
+            FaultAction::Event(StoreEvent::Restore(node)) => Some(node),
             ref change => change.down().first().copied(),
         });
         node.map(|node| self.workload.node_names[usize::from(node)].clone()).unwrap_or_default()
@@ -299,7 +301,7 @@ impl Events<'_> {
     /// The graceful form of a step that only kills processes.
     fn without_kills(self, step: &Step) -> Option<String> {
         let names = step.faults().iter().map(|fault| match &fault.change {
-            Change::Kill { nodes, lose_unsynced: false } => {
+            FaultAction::Kill { nodes, lose_unsynced: false } => {
                 Some(self.workload.node_names[usize::from(nodes[0])].as_str())
             }
             _ => None,

@@ -1,10 +1,10 @@
 //! What a user requires, and the one function that holds a guarantee against it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use quorate_checker::Consistency as Model;
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sorted::SortedMap;
 use serde::Serialize;
 
 use super::{Answer, Cause, Consistency, Failure, Guaranteed};
@@ -12,7 +12,6 @@ use crate::topology::Domain;
 
 /// What must hold.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Requirements {
     /// The weakest acceptable guarantee.
     pub condition: Option<Condition>,
@@ -23,7 +22,7 @@ pub struct Requirements {
     /// The kinds of zones of which any one may be lost without stopping reads or writes.
     pub zones: Vec<Domain>,
     /// The model that was asked for, if `condition` is only one that implies it.
-    pub(crate) implied: Option<Model>,
+    pub implied: Option<Model>,
 }
 
 /// A consistency model that can be required.
@@ -64,7 +63,6 @@ impl fmt::Display for RequiredModel {
 /// A kind of requirement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Requirement {
     /// Operations work, and survive enough failures.
     Failures,
@@ -84,7 +82,6 @@ pub enum Requirement {
 
 /// A requirement that is missed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Unmet {
     /// Which one.
     pub requirement: Requirement,
@@ -93,14 +90,12 @@ pub struct Unmet {
 }
 
 impl Unmet {
-    #[doc(hidden)]
     pub fn new(requirement: Requirement, why: String) -> Self {
         Self { requirement, why }
     }
 }
 
 impl Requirements {
-    #[doc(hidden)]
     pub fn new(
         condition: Option<Condition>,
         durability: bool,
@@ -110,12 +105,10 @@ impl Requirements {
         Self { condition, durability, failures, zones, implied: None }
     }
 
-    #[doc(hidden)]
     pub fn model(&self) -> Option<RequiredModel> {
         self.implied.map(RequiredModel::Implied).or(self.condition.map(RequiredModel::Condition))
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn with_model(self, model: Option<RequiredModel>) -> Self {
         let implied =
@@ -128,21 +121,19 @@ impl Requirements {
         self.unmet_by(&answer.guaranteed())
     }
 
-    #[doc(hidden)]
     pub fn unmet_by(&self, guaranteed: &Guaranteed) -> Vec<Unmet> {
         let all = self.check(guaranteed).into_iter();
         all.map(|(requirement, cause)| Unmet { requirement, why: cause.to_string() }).collect()
     }
 
     /// The requirements that a guarantee misses, the worst first, each with its worst cause.
-    #[doc(hidden)]
     pub fn check(&self, guaranteed: &Guaranteed) -> Vec<(Requirement, Cause)> {
         let must_survive = |(failure, _): &&(Failure, Cause)| match failure {
             Failure::Assumed => true,
             Failure::Nodes(count) => *count <= self.failures.into(),
             Failure::Zone(domain) => self.zones.contains(domain),
         };
-        let mut missed = SortedMap::new();
+        let mut missed = BTreeMap::new();
         for (failure, cause) in guaranteed.availability.iter().filter(must_survive) {
             let requirement = match failure {
                 Failure::Assumed | Failure::Nodes(_) => Requirement::Failures,

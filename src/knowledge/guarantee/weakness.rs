@@ -1,16 +1,14 @@
 //! What can go wrong with a dataset at the first fault.
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::or_list;
 use serde::Serialize;
 
 use super::{Answer, Cause};
-use crate::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure, some_of};
+use crate::topology::{BlockingSets, Domain, RegionClients, Service, ZoneFailure, some_of};
 
 /// The kinds of weaknesses, the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Severity {
     /// Operations fail as things are.
     Stopped,
@@ -49,7 +47,6 @@ impl Severity {
 
 /// Something that can go wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Weakness {
     /// Its kind.
     #[serde(rename = "kind")]
@@ -70,8 +67,8 @@ pub fn operations(reads: bool, writes: bool) -> Option<&'static str> {
 
 /// A clause for each kind of operations that something stops for some clients, with their regions.
 fn by_clients(
-    clients: &[Clients],
-    stops: impl Fn(&Clients) -> Option<&'static str>,
+    clients: &[RegionClients],
+    stops: impl Fn(&RegionClients) -> Option<&'static str>,
 ) -> Vec<(&'static str, String)> {
     let mut kinds: Vec<&str> = clients.iter().filter_map(&stops).collect();
     kinds.sort_unstable_by_key(|kind| std::cmp::Reverse(kind.len()));
@@ -167,7 +164,7 @@ impl Weakness {
         for text in &guarantee.warnings {
             add(Severity::Setting, text.clone());
         }
-        all.stable_sort_by_key(|weakness| weakness.severity);
+        all.sort_by_key(|weakness| weakness.severity);
         all
     }
 }

@@ -1,6 +1,6 @@
 //! Resolves one configuration for each application: its files, then a profile, then the variables of its container.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::Setting;
 use super::process::Process;
@@ -23,7 +23,7 @@ pub(crate) struct Application {
 #[derive(Default)]
 struct Layers {
     base: Vec<Setting>,
-    profiles: SortedMap<String, Vec<Setting>>,
+    profiles: BTreeMap<String, Vec<Setting>>,
 }
 
 /// The settings of `lower`, except for the names that `upper` has.
@@ -39,8 +39,8 @@ fn profile_of(path: &str) -> Option<&str> {
 }
 
 /// By application. One with several files has the name of their folder.
-fn layers(settings: &[&Setting]) -> SortedMap<String, Layers> {
-    let mut all = SortedMap::<String, Layers>::new();
+fn layers(settings: &[&Setting]) -> BTreeMap<String, Layers> {
+    let mut all = BTreeMap::<String, Layers>::new();
     for (name, value) in settings.iter().copied() {
         let is_included = settings.iter().any(|(_, other)| {
             folder(&other.path) == folder(&value.path)

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 
 use super::tree::Tree;
@@ -28,9 +27,9 @@ struct Table {
     nested: BTreeMap<String, String>,
 }
 
-static TABLES: LazyLock<SortedMap<String, Table>> = LazyLock::new(|| {
+static TABLES: LazyLock<BTreeMap<String, Table>> = LazyLock::new(|| {
     let parsed =
-        |text| toml::from_str::<SortedMap<String, Table>>(text).expect("a test parses the tables");
+        |text| toml::from_str::<BTreeMap<String, Table>>(text).expect("a test parses the tables");
     super::all().map(|it| it.fields).chain([include_str!("fields.toml")]).flat_map(parsed).collect()
 });
 

@@ -31,12 +31,9 @@ mod unread;
 mod variables;
 pub mod yaml;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
-
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 
 use self::applications::Application;
 use self::pods::Pods;
@@ -280,7 +277,7 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
             it.disks.iter().flat_map(|disk| it.instances.iter().map(move |name| (disk, name)))
         })
         .collect();
-    disks.stable_sort();
+    disks.sort();
     disks.dedup();
     let shared = disks.windows(2).find(|pair| pair[0].0 == pair[1].0).map(|pair| {
         let assumed = format!(
@@ -463,7 +460,7 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, mut input: Input) -> Surve
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
     }
-    clusters.stable_sort_by(|one, other| (&one.path, one.line).cmp(&(&other.path, other.line)));
+    clusters.sort_by(|one, other| (&one.path, one.line).cmp(&(&other.path, other.line)));
     let why =
         |path: &str| match repository.broken.get(path) {
             Some(why) => Skip::Broken(why.strip_prefix(path).map_or_else(
@@ -523,7 +520,7 @@ fn add_clients(
         let own: Vec<usize> = (0..clusters.len())
             .filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own))
             .collect();
-        let mut by_cluster = SortedMap::<usize, Vec<&(String, Tree)>>::new();
+        let mut by_cluster = BTreeMap::<usize, Vec<&(String, Tree)>>::new();
         for setting in
             clients.iter().filter(|(name, value)| settings::is_of_client(manifests, name, value))
         {
@@ -576,7 +573,7 @@ fn add_clients(
             }
         }
         let real: Vec<_> = places.iter().filter(|(place, _)| !clusters[*place].is_single).collect();
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         for code::Found { line, of_driver, .. } in
             code.iter().filter(|found| found.words == manifests.words)
         {

@@ -1,6 +1,6 @@
 //! The databases' own files in a repository. Those of one system in one folder belong together.
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Cluster;
 use super::repository::{Repository, extension, file_name, folder};
@@ -85,10 +85,10 @@ pub(super) fn clusters(
         .flat_map(|it| &it.files)
         .map(|(_, file)| file)
         .filter(|it| repository.is_used(&it.path) && is_named_like(&it.path, it.text()));
-    let mounted: SortedSet<(&str, &str)> = mounted
+    let mounted: BTreeSet<(&str, &str)> = mounted
         .filter_map(|it| Some((folder(&it.path), files::system_of(&it.path, it.text())?)))
         .collect();
-    let mut groups = SortedMap::<(&str, &str), Vec<(String, String)>>::new();
+    let mut groups = BTreeMap::<(&str, &str), Vec<(String, String)>>::new();
     for (path, text) in repository
         .texts()
         .filter(|(path, text)| !repository.is_used(path) && is_named_like(path, text))

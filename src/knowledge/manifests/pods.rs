@@ -1,8 +1,6 @@
 //! What a manifest says about some pods: where they may run, and how many may be stopped at once.
 
-use std::collections::BTreeSet;
-
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::fields;
 use super::labels::{selects, share_namespace};
@@ -40,7 +38,7 @@ pub(crate) struct Pods {
     pub(super) namespace: Tree,
     pub(super) rules: Vec<Rule>,
     /// By a label of machines, the only values that their machines may have, and the line that says so.
-    pub(super) pins: SortedMap<String, (BTreeSet<String>, Tree)>,
+    pub(super) pins: BTreeMap<String, (BTreeSet<String>, Tree)>,
     pub(crate) budget: Option<Budget>,
     /// How many an update replaces at once, and where that stands.
     pub(crate) batch: Option<(usize, Tree)>,
@@ -252,7 +250,7 @@ impl Pods {
                     .risking(vec![risk]),
             );
         }
-        let lists = |term: &Tree| -> SortedMap<String, Tree> {
+        let lists = |term: &Tree| -> BTreeMap<String, Tree> {
             let all = [term.get("matchExpressions"), term.get("matchFields")];
             let all = all.iter().flat_map(Tree::items).filter(|it| it.get("operator").is("In"));
             all.map(|it| (standard(it.get("key").text()).to_owned(), it.get("values"))).collect()

@@ -1,6 +1,6 @@
 //! A container with all its instances, as a Compose file or a resource of Kubernetes describes it.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::pods::Pods;
 use super::storage::Mount;
@@ -52,13 +52,41 @@ pub(crate) struct Process {
 /// The words of shell commands or of a configuration file, also those in quotes and in the formats of `printf`.
 pub(crate) fn words(text: &Tree) -> Vec<Tree> {
     let of_line = |line: Tree| {
-        let text = line.text().replace("\\\\n", " ").replace("\\n", " ");
+        let text = without_comments(line.text()).replace("\\\\n", " ").replace("\\n", " ");
         let words = text
             .split(|it: char| it.is_whitespace() || "\"'\\".contains(it))
             .map(|word| word.trim_end_matches(';'));
         words.filter(|word| !word.is_empty()).map(|word| line.with_text(word)).collect::<Vec<_>>()
     };
     text.each().iter().flat_map(Tree::lines).flat_map(of_line).collect()
+}
+
+/// A line without its comments. Quoted text is a script or a file in turn, so a comment in it ends with the quote, or with
+/// a `\n` for `printf`.
+fn without_comments(line: &str) -> String {
+    let (mut code, mut quote, mut is_comment) = (String::new(), None, false);
+    let mut letters = line.chars().peekable();
+    while let Some(letter) = letters.next() {
+        match letter {
+            '#' if !is_comment && (code.ends_with([' ', '\t', ';']) || code.ends_with("\\n")) => {
+                if quote.is_none() {
+                    break;
+                }
+                is_comment = true;
+            }
+            '\\' => {
+                let escaped = letters.next_if(|next| quote != Some('\'') || *next != '\'');
+                is_comment &= escaped != Some('n');
+                code.extend([Some(letter), escaped].into_iter().flatten().filter(|_| !is_comment));
+                continue;
+            }
+            _ if quote == Some(letter) => (quote, is_comment) = (None, false),
+            '"' | '\'' if quote.is_none() => quote = Some(letter),
+            _ => {}
+        }
+        code.extend((!is_comment).then_some(letter));
+    }
+    code
 }
 
 /// Whether the usual images of databases keep their data at this path.
@@ -215,9 +243,31 @@ pub(crate) fn grouped<'a>(
     processes: impl IntoIterator<Item = &'a Process>,
     key: impl Fn(&Process) -> String,
 ) -> Vec<Vec<&'a Process>> {
-    let mut groups = SortedMap::<_, Vec<&Process>>::new();
+    let mut groups = BTreeMap::<_, Vec<&Process>>::new();
     for process in processes {
         groups.entry((&process.scope, key(process))).or_default().push(process);
     }
     groups.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn a_comment_adds_no_word(comment in "[a-c =#;-]{0,12}", quotes in "['\"]{0,2}") {
+            let of = |text: &str| -> Vec<String> {
+                words(&Tree::of_file("start.sh", text)).iter().map(|word| word.text().to_owned()).collect()
+            };
+            for (plain, commented) in [
+                ("exec etcd --a=b#c", format!("exec etcd --a=b#c # {quotes}{comment}")),
+                ("run '#a' b", format!("run '#a' b;#{comment}")),
+                ("sh -c \"run --a\" b", format!("sh -c \"run --a # {comment}\" b")),
+                ("printf 'a\\nb' > c", format!("printf 'a\\n# {comment}\\nb' > c")),
+            ] {
+                proptest::prop_assert_eq!(of(&commented), of(plain), "{}", commented);
+            }
+        }
+    }
 }

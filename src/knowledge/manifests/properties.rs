@@ -1,6 +1,6 @@
 //! The properties that servers get as options of the JVM. They replace what the files of a database say.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::process::{Process, words};
 use super::tree::Tree;
@@ -8,7 +8,7 @@ use crate::cluster::Unknown;
 
 /// One unknown for each property that a reader neither evaluates nor knows to be harmless.
 pub(super) fn unknowns(servers: &[&Process]) -> Vec<Unknown> {
-    let (mut all, mut seen) = (Vec::new(), SortedSet::new());
+    let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
     for process in servers {
         // Each image has other names for the variables with such options.
         let given = process.variables.iter().flat_map(|(_, value)| words(value));

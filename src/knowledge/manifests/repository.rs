@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_harness::support::sorted::SortedMap;
 use rayon::prelude::*;
 
 use super::labels::{selects, share_namespace};
@@ -307,7 +306,7 @@ impl Repository {
     }
 
     /// Notes which files name a database. Returns the documents of these, and of the files that may change them.
-    fn parse(&mut self) -> SortedMap<String, Documents> {
+    fn parse(&mut self) -> BTreeMap<String, Documents> {
         let (is_listed, of_tests) = (self.is_listed, &self.of_tests);
         let has_charts = self.texts.keys().any(|path| file_name(path) == CHART);
         let parsed = self.texts.par_iter().map(|(path, text)| {
@@ -382,7 +381,7 @@ impl Repository {
                     .any(|line| line.trim_start().starts_with("source") && line.contains("\"."))
         };
         folders.extend(self.texts.iter().filter(may_call).map(|(path, _)| folder(path)));
-        let mut modules = SortedMap::<&str, Vec<Source<'_>>>::new();
+        let mut modules = BTreeMap::<&str, Vec<Source<'_>>>::new();
         for (path, text) in self
             .texts
             .iter()

@@ -1,9 +1,6 @@
 //! Which pods of a cluster Kubernetes may take away together, with one machine, one zone, one drain or one update.
 
-use std::collections::BTreeMap;
-
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::pods::{HOST, Pods, REGION, Rule, Spread, ZONE, standard};
 use super::process::Process;
@@ -184,7 +181,7 @@ impl<'a> Scheduler<'a> {
 
     /// Budgets do not know of each other, so each may be used up at the same time.
     fn evictions(self) -> Option<Vec<Risk>> {
-        let mut totals = SortedMap::<_, (Vec<usize>, usize)>::new();
+        let mut totals = BTreeMap::<_, (Vec<usize>, usize)>::new();
         for (group, budget) in self.groups.iter().map(|it| it.budget.as_ref()).enumerate() {
             let total = totals.entry(budget.map(|it| &it.name)).or_default();
             total.0.push(group);
@@ -198,7 +195,7 @@ impl<'a> Scheduler<'a> {
 
     /// The zone of each pod, by its name; `None` unless the rules decide that for all groups.
     fn zones(self) -> Option<BTreeMap<String, String>> {
-        let named: SortedSet<&String> =
+        let named: BTreeSet<&String> =
             self.groups.iter().filter_map(|it| it.pins.get(ZONE)).flat_map(|it| &it.0).collect();
         let mut placed = Vec::<(usize, &String, String)>::new();
         for (group, pods) in self.groups.iter().enumerate() {
@@ -270,7 +267,7 @@ fn risk(kind: RiskKind, nodes: &[String], place: &Tree) -> Risk {
 /// Several containers of a cluster may be in the same pods.
 fn distinct(all: &[Pods]) -> Vec<Pods> {
     let mut groups: Vec<Pods> = all.iter().filter(|it| !it.names.is_empty()).cloned().collect();
-    groups.stable_sort_by(|one, other| one.names.cmp(&other.names));
+    groups.sort_by(|one, other| one.names.cmp(&other.names));
     groups.dedup_by(|one, other| one.names == other.names);
     groups
 }
@@ -356,7 +353,7 @@ fn add_placement(deployment: &mut Deployment, mut groups: Vec<Pods>) -> Option<(
                 (zones.get(&node.name).cloned().unwrap_or_default(), Origin::Assumed);
         }
         for pods in &mut groups {
-            pods.names.stable_sort_by_key(|name| &zones[name]);
+            pods.names.sort_by_key(|name| &zones[name]);
         }
     }
     let firm = firm(&groups);

@@ -2,11 +2,10 @@
 
 mod scope;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hcl_edit::structure::{Block, Body};
-use quorate_harness::support::sorted::SortedMap;
 
 use self::scope::Scope;
 use super::repository::beside;
@@ -75,7 +74,7 @@ fn called(source: &Source<'_>, block: &Block) -> Option<String> {
 
 /// The resources that are of interest, by their type or source. A module that no other calls has its defaults.
 pub(super) fn resources(
-    modules: &SortedMap<&str, Vec<Source<'_>>>,
+    modules: &BTreeMap<&str, Vec<Source<'_>>>,
     is_wanted: fn(&str) -> bool,
 ) -> Vec<Resource> {
     let mut walk = Walk { modules, is_wanted, all: Vec::new(), seen: BTreeSet::new(), calls: 0 };
@@ -95,7 +94,7 @@ pub(super) fn resources(
 }
 
 struct Walk<'a> {
-    modules: &'a SortedMap<&'a str, Vec<Source<'a>>>,
+    modules: &'a BTreeMap<&'a str, Vec<Source<'a>>>,
     is_wanted: fn(&str) -> bool,
     all: Vec<Resource>,
     seen: BTreeSet<String>,

@@ -1,7 +1,6 @@
 //! What may describe a cluster, but is not read. A repository with such a file cannot pass.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::Cluster;
 use super::process::{Process, grouped};
@@ -39,7 +38,7 @@ pub(super) fn all(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
     ]
     .concat();
     let has_cluster = found.iter().any(|it| !it.is_single);
-    let documents: SortedMap<&str, &Tree> =
+    let documents: BTreeMap<&str, &Tree> =
         repository.documents.iter().map(|it| (&*it.path, it)).collect();
     for (path, text) in repository
         .candidates()
@@ -174,7 +173,7 @@ fn once<K: Ord>(
     repository: &Repository,
     parts: impl IntoIterator<Item = (K, Cluster)>,
 ) -> Vec<Cluster> {
-    let mut all = SortedMap::<K, Cluster>::new();
+    let mut all = BTreeMap::<K, Cluster>::new();
     for (key, part) in parts {
         repository.mark_path(&part.path);
         all.entry(key)
@@ -312,7 +311,7 @@ fn resources(repository: &Repository) -> Vec<Cluster> {
             ));
         }
     }
-    parts.stable_sort_by_key(|(is_part, ..)| *is_part);
+    parts.sort_by_key(|(is_part, ..)| *is_part);
     let is_hosted = |kind: &str| {
         signs::is_hosted_cluster(kind)
             && !["aws_msk_cluster", "confluent_kafka_cluster"].contains(&kind)

@@ -1,9 +1,8 @@
 //! Reads YAML into trees. Aliases share their values, and count with their full size.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate_harness::support::sorted::SortedMap;
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
 use super::tree::{Kind, Tree};
@@ -143,7 +142,7 @@ pub fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
 fn strict(path: &str, text: &str) -> Result<Vec<Tree>, String> {
     let path: Arc<str> = path.into();
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
-    let (mut anchors, mut expanded) = (SortedMap::<usize, (Tree, Size)>::new(), 0);
+    let (mut anchors, mut expanded) = (BTreeMap::<usize, (Tree, Size)>::new(), 0);
     for event in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
         let (event, span) = event.map_err(|error| {
             format!("{path}:{}: this is no valid YAML: {}", error.marker().line(), error.info())

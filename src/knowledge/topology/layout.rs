@@ -5,7 +5,6 @@ use super::{Domain, Placement, Replicas, Rules, Topology};
 
 /// A dataset on the nodes of a cluster, with the rule of its system.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Layout<'a> {
     /// The nodes.
     pub topology: &'a Topology,

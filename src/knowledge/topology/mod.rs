@@ -22,14 +22,13 @@ pub use placement::{Placement, ReplicaSet, Spread};
 pub use quorate_harness::support::wording::some_of;
 pub use rules::{Replicas, Rules};
 pub(crate) use symmetry::AllRules;
-pub use tolerance::{BlockingSets, Clients, Service, Tolerance, ZoneFailure};
+pub use tolerance::{BlockingSets, RegionClients, Service, Tolerance, ZoneFailure};
 
 /// The most nodes of a cluster.
 pub const NODES_MAX: usize = 10_000;
 
 /// The nodes of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Topology {
     /// The nodes. Everything else refers to them by their indices.
     pub nodes: Vec<Node>,
@@ -37,7 +36,6 @@ pub struct Topology {
 
 /// What fails as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Domain {
     /// A node.
     Node,
@@ -63,7 +61,6 @@ impl Domain {
 
 /// The nodes, racks or regions of a topology.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Zones {
     /// Their names, in the order of their first nodes.
     pub names: Vec<String>,

@@ -6,7 +6,6 @@ use super::{NodeOrigins, Origin};
 
 /// What a node does. It may have several roles, such as a broker of Kafka that is a controller, too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Role {
     /// It holds data, and votes if replicas do.
     Voter,
@@ -70,7 +69,6 @@ impl FromStr for Role {
 
 /// A node: a machine, or whatever else fails as a whole.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Node {
     /// Its name.
     pub name: String,
@@ -86,7 +84,6 @@ pub struct Node {
     pub group: String,
     /// Whether it is down at present.
     pub is_down: bool,
-    #[doc(hidden)]
     pub origins: NodeOrigins,
 }
 

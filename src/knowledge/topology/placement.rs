@@ -8,7 +8,6 @@ use super::Topology;
 
 /// Where replicas are.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Placement {
     /// On these nodes, for each partition.
     Listed(Vec<ReplicaSet>),
@@ -18,7 +17,6 @@ pub enum Placement {
 
 /// The nodes that hold a partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReplicaSet {
     /// The name of the partition, such as `orders-3`; empty if it has none.
     pub name: String,
@@ -30,7 +28,6 @@ pub struct ReplicaSet {
 
 /// How a system spreads the replicas of a key over racks. Without racks, regions count as such.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Spread {
     /// It ignores them.
     Anywhere,

@@ -6,7 +6,6 @@ use super::{Node, ReplicaSet, Role, Topology};
 
 /// The rule of a system, for the keys on one replica set and the clients in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Rules {
     /// Which live nodes can serve reads.
     pub reads: Formula,
@@ -25,7 +24,6 @@ impl Rules {
 
 /// What a rule is asked about.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Replicas<'a> {
     /// All nodes.
     pub topology: &'a Topology,

@@ -9,10 +9,9 @@ use super::{Domain, Layout, Placement, Rules, Zones};
 
 /// What a dataset tolerates, beyond the nodes that are down. A dataset is served if all of its keys are.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Tolerance {
     /// The clients of each region, or all together if their region does not matter.
-    pub clients: Vec<Clients>,
+    pub clients: Vec<RegionClients>,
     /// Each rack and region.
     pub zones: Vec<ZoneFailure>,
     /// The live nodes whose stop would end something that works now.
@@ -27,7 +26,6 @@ pub struct Tolerance {
 
 /// Which operations are served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Service {
     /// Whether reads are.
     pub reads: bool,
@@ -37,8 +35,7 @@ pub struct Service {
 
 /// What the clients in a region get.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
-pub struct Clients {
+pub struct RegionClients {
     /// The region; empty for all.
     pub region: String,
     /// What is served now.
@@ -60,7 +57,6 @@ pub struct BlockingSets(BTreeMap<Domain, Vec<String>>);
 
 /// What happens if a rack or a region is lost or cut off.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ZoneFailure {
     /// The kind of zone.
     pub domain: Domain,
@@ -131,7 +127,7 @@ impl Tolerance {
 
     /// How many nodes may fail without stopping the reads of any client, and without stopping the writes.
     pub fn survived(&self) -> (usize, usize) {
-        let least = |of: fn(&Clients) -> &BlockingSets| {
+        let least = |of: fn(&RegionClients) -> &BlockingSets| {
             self.clients
                 .iter()
                 .filter_map(|clients| of(clients).survived(Domain::Node))
@@ -230,7 +226,7 @@ impl Audience<'_> {
         is_down: &[bool],
         zones: &[(Domain, Zones)],
         failure: Option<&[f64]>,
-    ) -> Clients {
+    ) -> RegionClients {
         let left = |formula: &Formula| {
             formula
                 .replace(&|node| if is_down[node] { Formula::constant(false) } else { node.into() })
@@ -250,7 +246,7 @@ impl Audience<'_> {
         let least = |formulas: &[Formula], failure| {
             formulas.iter().map(|formula| formula.probability(failure)).fold(1.0, f64::min)
         };
-        Clients {
+        RegionClients {
             region: self.region.clone(),
             now: Service::of(&self.rules, is_down),
             reads: self.blocking(&reads, zones, false),
@@ -279,7 +275,7 @@ impl Layout<'_> {
         let zones = Domain::ALL.into_iter().map(|domain| (domain, self.topology.zones(domain)));
         let zones: Vec<(Domain, Zones)> =
             zones.filter(|(_, zones)| !zones.names.is_empty()).collect();
-        let clients: Vec<Clients> =
+        let clients: Vec<RegionClients> =
             audiences.iter().map(|one| one.clients(&is_down, &zones, failure)).collect();
         let needed = audiences
             .iter()

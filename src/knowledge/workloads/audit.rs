@@ -3,7 +3,7 @@
 use quorate_harness::nemesis::{FaultKind, Targets};
 use quorate_harness::support::text::warn_once;
 
-use super::RunSpec;
+use super::Workload;
 use super::file::File;
 use super::resolve::{Resolved, one_of};
 use crate::workloads::Target;
@@ -26,7 +26,7 @@ impl Audit {
         }
     }
 
-    pub(super) fn read(file: &File, workload: &RunSpec) -> Resolved<Option<Self>> {
+    pub(super) fn read(file: &File, workload: &Workload) -> Resolved<Option<Self>> {
         let Some(field) = file.get::<String>(FIELD)? else { return Ok(None) };
         let audit =
             one_of(&file.source, &field, FIELD, [Self::Compare, Self::Restart], Self::name)?;
@@ -48,7 +48,7 @@ impl Audit {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// Gives the run of a campaign the fullest audit that keeps its guarantee. If the user has chosen the faults, the nodes only
     /// restart if those faults crash all nodes too.
     pub fn add_audit(&mut self, may_choose_faults: bool) {

@@ -7,7 +7,7 @@ use quorate_harness::uses::{Method, Omission};
 use serde::{Deserialize, Serialize};
 
 use super::injected::{FaultSource, InjectedFault};
-use super::{RunSpec, SimulatedDatabase};
+use super::{SimulatedDatabase, Workload};
 use crate::databases::live::{Existing, RealCluster};
 use crate::databases::settings::{Assumption, DatabaseConfig};
 use crate::workloads::Target;
@@ -41,7 +41,7 @@ impl Caveats {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// The caveats that all runs of this workload have.
     pub fn caveats(&self) -> Caveats {
         let mut not_tested = Vec::new();

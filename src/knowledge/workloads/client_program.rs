@@ -6,7 +6,7 @@ use quorate_harness::protocol::promise::Condition;
 use quorate_harness::protocol::{Object, named};
 use quorate_harness::support::toml_text::TomlText as _;
 
-use super::RunSpec;
+use super::Workload;
 use super::file::{Field, File, Place};
 use super::own_server::objects;
 use super::program::word;
@@ -127,7 +127,7 @@ pub(super) fn patterns(given: Vec<toml::Value>) -> Result<Vec<ResponsePattern>, 
 }
 
 /// Rejects what the clients of the user do not offer.
-pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
+pub(super) fn check(file: &File, workload: &Workload) -> Resolved<()> {
     let object = workload.clients.registers.object;
     if !workload.has_offered_object() {
         let table = if workload.own_server().is_some() { "server" } else { "system" };
@@ -175,7 +175,7 @@ pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// Whether its nodes are servers that Quorate only knows from the user's description.
     pub fn is_described(&self) -> bool {
         self.real().is_some_and(|real| real.spec.promised.is_some())

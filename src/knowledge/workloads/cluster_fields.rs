@@ -1,11 +1,10 @@
 //! The fields of the table `system` that make up a [`ClusterSpec`].
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use quorate_harness::protocol::Configuration;
 use quorate_harness::quorum::Zone;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::toml_text::TomlText as _;
 use quorate_harness::support::wording::list;
 
@@ -149,7 +148,7 @@ pub(super) fn read(
             [] => vec![(String::new(), replicas.total())],
             centres => centres.to_vec(),
         };
-        spec.replicas.stable_sort();
+        spec.replicas.sort();
     }
     read_settings(file, system, existing, spec)?;
     servers::read(file, system, spec)
@@ -295,7 +294,7 @@ pub(super) fn read_nodes(
 
 /// Makes the regions of the nodes the data centres of a configuration, if there are several.
 pub(super) fn add_regions(spec: &ClusterSpec, config: &mut Configuration) {
-    let mut regions: SortedMap<&str, Vec<usize>> = SortedMap::new();
+    let mut regions: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (place, node) in spec.nodes.iter().enumerate() {
         regions.entry(&node.region).or_default().push(place);
     }

@@ -1,10 +1,10 @@
 //! Data centres, consistency levels, and the latency between data centres.
 
+use std::collections::BTreeMap;
+
 use quorate_harness::latency::Latency;
 use quorate_harness::protocol::{Configuration, Contact, Level, Levels, NodeId, Protocol};
 use quorate_harness::quorum::{NodeSet, Zone};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::MILLISECOND;
 use quorate_harness::support::wording::list;
 
@@ -16,7 +16,7 @@ use super::resolve::one_of;
 const BETWEEN: Latency = Latency::Uniform(9 * MILLISECOND, 11 * MILLISECOND);
 
 /// The nodes of each data centre, by name.
-type Raw = SortedMap<String, Nodes>;
+type Raw = BTreeMap<String, Nodes>;
 
 /// All nodes of the data centres, as names or a number; `None` if there are no data centres.
 pub(super) fn nodes(file: &File) -> Result<Option<Field<Nodes>>, WorkloadError> {
@@ -161,7 +161,7 @@ pub(super) fn link(
     links.extend(apart);
     if config.data_centres.len() > 1 {
         // The order must not depend on which links the file lists.
-        links.stable_sort_by_key(|(from, to, _)| (*from, *to));
+        links.sort_by_key(|(from, to, _)| (*from, *to));
     }
     Ok(())
 }

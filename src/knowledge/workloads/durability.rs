@@ -7,7 +7,7 @@ use quorate_harness::promise::{Condition, reads_meet_writes};
 use quorate_harness::protocol::{Configuration, Contact, Object, Protocol, Setting};
 
 use super::file::File;
-use super::{Expectation, RunSpec, WorkloadError};
+use super::{Expectation, Workload, WorkloadError};
 use crate::databases::live::Existing;
 use crate::workloads::Target;
 
@@ -52,7 +52,7 @@ impl DurabilityTest {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// What is guaranteed and expected of acknowledged writes.
     pub fn durability(&self) -> DurabilityTest {
         let promise = self.promise();
@@ -171,11 +171,11 @@ impl RunSpec {
 }
 
 /// Rejects `expect = "durable"` for a workload whose runs could not show a loss.
-pub(super) fn check(file: &File, workload: &RunSpec) -> Result<(), WorkloadError> {
+pub(super) fn check(file: &File, workload: &Workload) -> Result<(), WorkloadError> {
     why_untestable(workload).map_or(Ok(()), |problem| Err(file.error("expect", problem)))
 }
 
-pub(super) fn why_untestable(workload: &RunSpec) -> Option<String> {
+pub(super) fn why_untestable(workload: &Workload) -> Option<String> {
     if workload.expect != Expectation::DURABLE {
         return None;
     }

@@ -8,7 +8,7 @@ use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
 use quorate_harness::support::toml_text::TomlText as _;
 
-use super::RunSpec;
+use super::Workload;
 use super::file::{Field, File, Place, RawFault};
 use super::resolve::{NodeTraits, Resolved, default, time};
 use crate::cluster::site::{Helper, Located, Location};
@@ -23,13 +23,11 @@ const QUICK_FAILOVER: Nanos = 2 * SECOND;
 
 impl File {
     /// A field of the table `system` that is a text.
-    #[doc(hidden)]
     pub fn text_of_system(&self, name: &str) -> Resolved<Option<String>> {
         Ok(self.get(&format!("system.{name}"))?.map(|field| field.value))
     }
 
     /// Where the containers of its cluster are, if it says so.
-    #[doc(hidden)]
     pub fn location(&self) -> Resolved<Option<Location>> {
         let compose = self.get::<PathBuf>("system.compose")?;
         let Some(Field { value: pods, place }) = self.get("system.kubernetes")? else {
@@ -46,7 +44,6 @@ impl File {
     }
 
     /// The commands that begin its faults, and those of `more`, as far as it has none of its own.
-    #[doc(hidden)]
     pub fn faults_without_commands(&self, more: &[&'static FaultKind]) -> Vec<&'static str> {
         let is_wanted = |kind: &FaultKind| {
             let is_it = |raw: &RawFault| {
@@ -61,7 +58,6 @@ impl File {
     }
 
     /// Uses the cluster that was found at a location.
-    #[doc(hidden)]
     pub fn set_located(
         &mut self,
         location: &Location,
@@ -82,7 +78,7 @@ impl File {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// Fails if a variable with one of its secrets is not set. The error says which.
     pub fn require_secrets(&self) -> Result<(), String> {
         self.real().map_or(Ok(()), |real| real.spec.secrets.require())

@@ -1,15 +1,14 @@
 //! A workload file as parsed: every field is optional, and knows its place in the file.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use quorate_harness::compat;
 use quorate_harness::latency::Latency;
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::protocol::{Durability, Protocol, in_plain_words, typed};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, exact_duration, parse_duration};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, Deserializer, Error as _};
@@ -26,7 +25,7 @@ use crate::databases::settings::{DatabaseConfig, Model};
 pub struct File {
     pub(super) source: Source,
     /// All fields by name, such as `clients.count`, except those of `nemesis`.
-    pub(super) fields: SortedMap<String, Field<toml::Value>>,
+    pub(super) fields: BTreeMap<String, Field<toml::Value>>,
     pub(super) nemesis: Vec<RawFault>,
     links: Vec<RawLink>,
     /// The configuration of a real system that the cluster models, if any.
@@ -60,13 +59,13 @@ pub struct WorkloadError {
 }
 
 impl File {
-    /// Parses the text of a workload file. `path` is used only in errors.
+    /// Parses the text of a workload file. `path` names it in errors.
     pub fn parse(path: &Path, text: &str) -> Result<Self, WorkloadError> {
-        let file = Self::parse_part(
-            path,
-            &quorate_harness::support::text::with_lower_case_keys(text),
-            Part::Whole,
-        )?;
+        let lowered = quorate_harness::support::text::with_lower_case_keys(text);
+        let current = quorate_stored::workload::migrate(&lowered, path).map_err(|newer| {
+            WorkloadError { place: format!("{}: ", path.display()), problem: newer.0 }
+        })?;
+        let file = Self::parse_part(path, &current, Part::Whole)?;
         let is_empty =
             text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with('#'));
         if is_empty && !path.as_os_str().is_empty() {
@@ -118,33 +117,17 @@ impl File {
             ("runbook", runbook),
         ];
         let head = head.into_iter().filter_map(|(name, field)| Some((name.to_owned(), field?)));
-        let mut fields: SortedMap<_, _> = head.collect();
+        let mut fields: BTreeMap<_, _> = head.collect();
         for (table, content) in tables {
             let known = fields_of(table);
-            for (given, field) in content {
-                let name = compat::names::field(table, &given);
-                if !known.contains(&name) {
+            for (name, field) in content {
+                if !known.contains(&name.as_str()) {
                     let place = source.at(&field.place);
                     let known = known.join("`, `");
                     let problem = format!("unknown field `{name}`, expected one of `{known}`");
                     return Err(WorkloadError { place, problem });
                 }
-                if let Some(other) = fields.insert(format!("{table}.{name}"), field) {
-                    let problem = format!(
-                        "`{name}` is also given under its old name; expected one of the two"
-                    );
-                    return Err(WorkloadError { place: source.at(&other.place), problem });
-                }
-            }
-        }
-        let protocol = fields.get("cluster.protocol").and_then(|field| field.value.as_str());
-        for name in compat::names::idle_fields(protocol.unwrap_or_default()) {
-            let Some(Field { value, place }) = fields.remove(*name) else { continue };
-            if value != false.into() {
-                tracing::warn!(
-                    "{}",
-                    source.error(&place, name, "has no effect with this protocol")
-                );
+                fields.insert(format!("{table}.{name}"), field);
             }
         }
         let mut file = Self {
@@ -174,7 +157,7 @@ impl File {
         let model = terms.choice().and_then(|choice| choice.model());
         let model = model.map_err(|problem| WorkloadError { place: String::new(), problem })?;
         let meant = Self::of_model(format!("as {}", terms.system), &model);
-        let durability = meant.to_simulated_spec()?.config.durability;
+        let durability = meant.resolve()?.config.durability;
         let is_standard = self.source.path.as_os_str().is_empty();
         let needs_power_failure =
             durability == Durability::AckBeforeSync && !model.differences.buffers_writes;
@@ -217,7 +200,6 @@ impl File {
     }
 
     /// The value of a field, or else this one.
-    #[doc(hidden)]
     pub fn get_or<T: DeserializeOwned>(
         &self,
         name: &str,
@@ -273,13 +255,11 @@ impl File {
     }
 
     /// Replaces the cluster of the URL by what was discovered from it.
-    #[doc(hidden)]
     pub fn use_discovered(&mut self, existing: Existing) {
         self.discovered = Some(existing);
     }
 
     /// Sets the weights of reads and writes from a command line option.
-    #[doc(hidden)]
     pub fn set_mix(&mut self, option: &'static str, read: u32, write: u32) {
         let weights =
             [("read", read), ("write", write)].map(|(name, it)| (name.to_owned(), it.into()));
@@ -287,13 +267,11 @@ impl File {
     }
 
     /// Chooses the object from a command line option.
-    #[doc(hidden)]
     pub fn set_object(&mut self, object: Option<&str>) {
         self.set("clients.object", Place::Option("--object"), object);
     }
 
     /// Makes so many of 1000 operations deletes, and `reads` of them reads. Otherwise reads and writes share the rest.
-    #[doc(hidden)]
     pub fn set_deletes(&mut self, deletes: u32, reads: Option<u32>) {
         let read = reads.unwrap_or((1000 - deletes) / 2);
         let weights = [("read", read), ("write", 1000 - deletes - read), ("delete", deletes)]
@@ -306,14 +284,12 @@ impl File {
     }
 
     /// Whether the cluster is a program or a server of the user, which says itself what it promises.
-    #[doc(hidden)]
     pub fn has_own_store(&self) -> bool {
         self.first(["maelstrom.start", "http.start", "server.start", "system.client"]).is_some()
             && !self.has("server.quorums")
     }
 
     /// Sets a field of the table `system` from a command line option. Tables are merged.
-    #[doc(hidden)]
     pub fn set_of_system(
         &mut self,
         name: &str,
@@ -599,11 +575,14 @@ impl Source {
 }
 
 /// A table of a workload file: its fields by name.
-type Table = SortedMap<String, Field<toml::Value>>;
+type Table = BTreeMap<String, Field<toml::Value>>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawWorkload {
+    /// Of the format. The text has already been migrated.
+    #[serde(rename = "version")]
+    _version: Option<std::num::NonZeroU32>,
     name: Option<Field<toml::Value>>,
     about: Option<Field<toml::Value>>,
     expect: Option<Field<toml::Value>>,
@@ -687,7 +666,7 @@ pub(super) struct RawLink {
 pub(super) struct RawFault {
     pub(super) fault: Field<String>,
     /// The other fields, which depend on the fault.
-    pub(super) fields: SortedMap<String, Field<toml::Value>>,
+    pub(super) fields: BTreeMap<String, Field<toml::Value>>,
 }
 
 impl RawFault {
@@ -698,7 +677,7 @@ impl RawFault {
             let flag = Field { value: true.into(), place: place() };
             (FaultKind::CRASH.name.to_owned(), [("lose_unsynced".to_owned(), flag)].into())
         } else {
-            (name, SortedMap::new())
+            (name, BTreeMap::new())
         };
         Self { fault: Field { value, place: place() }, fields }
     }
@@ -706,7 +685,7 @@ impl RawFault {
 
 impl<'de> Deserialize<'de> for RawFault {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut fields = SortedMap::<String, Field<toml::Value>>::deserialize(deserializer)?;
+        let mut fields = BTreeMap::<String, Field<toml::Value>>::deserialize(deserializer)?;
         let fault = fields.remove("fault").ok_or_else(|| D::Error::missing_field("fault"))?;
         let value = fault.value.try_into().map_err(D::Error::custom)?;
         Ok(Self { fault: Field { value, place: fault.place }, fields })

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use quorate_harness::generator::Writers;
-use quorate_harness::nemesis::{Change, FaultKind};
+use quorate_harness::nemesis::{FaultAction, FaultKind};
 use quorate_harness::promise::Hazards;
 use quorate_harness::runbook::Runbook;
 use quorate_harness::scheduler::{Script, ScriptLine};
 use quorate_harness::uses::{Bearing, Method, Omission};
 
-use super::{POWER_FAILURE, RunSpec};
+use super::{POWER_FAILURE, Workload};
 
 #[derive(Debug, Clone, Copy)]
 pub struct InjectedFault {
@@ -33,7 +33,7 @@ impl InjectedFault {
     }
 }
 
-impl RunSpec {
+impl Workload {
     pub fn faults(&self) -> impl Iterator<Item = InjectedFault> {
         let of_nemesis = self.nemesis.iter().map(|fault| InjectedFault {
             kind: fault.kind,
@@ -55,7 +55,8 @@ impl RunSpec {
             self.runbook().into_iter().flat_map(Runbook::faults).filter(|fault| !fault.is_end).map(
                 |fault| {
                     let value =
-                        matches!(fault.change, Change::Kill { lose_unsynced: true, .. }).into();
+                        matches!(fault.change, FaultAction::Kill { lose_unsynced: true, .. })
+                            .into();
                     InjectedFault { kind: fault.kind, value, source: FaultSource::Runbook }
                 },
             );

@@ -14,7 +14,7 @@ use quorate_harness::support::time::Nanos;
 
 use super::file::{Field, File};
 use super::resolve::{Resolved, one_of};
-use super::{Audit, RunSpec};
+use super::{Audit, Workload};
 use crate::databases::own::functions;
 use crate::workloads::Target;
 
@@ -69,7 +69,7 @@ impl Experiments {
         }
     }
 
-    fn read(file: &File, workload: &RunSpec) -> Resolved<Option<Self>> {
+    fn read(file: &File, workload: &Workload) -> Resolved<Option<Self>> {
         const FIELD: &str = "clients.experiments";
         let Some(field) = file.get::<String>(FIELD)? else { return Ok(None) };
         let all =
@@ -94,7 +94,7 @@ impl Experiments {
 }
 
 /// Reads these fields into a workload that has all others.
-pub(super) fn read(file: &File, workload: &mut RunSpec) -> Resolved<()> {
+pub(super) fn read(file: &File, workload: &mut Workload) -> Resolved<()> {
     let mix: toml::Table = file.get_or("clients.mix", toml::Table::new())?;
     workload.lifecycle.deletes =
         mix.get("delete").and_then(toml::Value::as_integer).unwrap_or(0) as u32;
@@ -119,7 +119,6 @@ pub(super) fn read(file: &File, workload: &mut RunSpec) -> Resolved<()> {
                 "says all that happens; expected no other faults, script or schedule",
             ));
         }
-        let text = super::earlier::keep_steps(text, &file.source.path);
         // A stored run only has the runbook to say how many replicas there are at first. If the file gives `nodes`, it says so itself.
         let is_explicit = file.has_node_count()
             && begins_with_factor(&text)
@@ -167,7 +166,7 @@ pub(super) fn read(file: &File, workload: &mut RunSpec) -> Resolved<()> {
     }
 }
 
-impl RunSpec {
+impl Workload {
     pub fn runbook(&self) -> Option<&Runbook> {
         self.lifecycle.runbook.as_ref()
     }

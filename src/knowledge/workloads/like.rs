@@ -7,7 +7,7 @@ use quorate_harness::protocol::Configuration;
 use quorate_harness::protocol::{Protocol, Setting};
 use quorate_harness::runbook::Runbook;
 
-use super::{File, Remedies, RunSpec};
+use super::{File, Remedies, Workload};
 use crate::cluster::Replication;
 use crate::databases::config_in_modes;
 use crate::databases::live::RealCluster;
@@ -72,8 +72,7 @@ impl DatabaseSettings<'_> {
         if let Some(config) = self.system.behaviour.protocol {
             return self.model().map(|_| config.clone());
         }
-        let workload =
-            File::of_model(self.system.name.to_owned(), &self.model()?).to_simulated_spec();
+        let workload = File::of_model(self.system.name.to_owned(), &self.model()?).resolve();
         workload.map(|workload| workload.config).map_err(|error| error.to_string())
     }
 
@@ -90,7 +89,7 @@ impl DatabaseSettings<'_> {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
     pub(super) fn set_like(
         &mut self,
@@ -207,7 +206,7 @@ impl RunSpec {
             format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
         })?;
         let mut file = File::default();
-        let model = file.like(&terms).and_then(|_| file.to_simulated_spec());
+        let model = file.like(&terms).and_then(|_| file.resolve());
         let mut model = model.map_err(|error| error.to_string())?;
         if self.runbook().is_some() {
             return Err("its runbook already says each step".to_owned());
@@ -273,7 +272,7 @@ mod tests {
                 for choice in config.choice().unwrap().variations(levels) {
                     let Ok(translation) = choice.translate() else { continue };
                     let text = format!("[cluster]\n{}", translation.cluster);
-                    let workload = File::parse("".as_ref(), &text).unwrap().to_simulated_spec();
+                    let workload = File::parse("".as_ref(), &text).unwrap().resolve();
                     let config = workload.ok().map(|workload| workload.config);
                     assert_eq!(config, choice.config().ok(), "{choice}");
                 }

@@ -83,7 +83,6 @@ impl File {
     }
 
     /// Replaces the model of `[like]` by real nodes with the same settings, its defaults included. Does nothing without that table.
-    #[doc(hidden)]
     pub fn make_real(&mut self, name: &str) -> Result<(), WorkloadError> {
         let Some(config) = self.terms.take() else { return Ok(()) };
         let wrong = |problem: String| self.source.error(&Place::Option("--system"), "", problem);
@@ -135,12 +134,10 @@ impl File {
     }
 
     /// The number of nodes of its database, as in `--nodes`; empty for one for each replica.
-    #[doc(hidden)]
     pub fn node_counts(&mut self) -> &mut Vec<String> {
         &mut self.node_counts
     }
 
-    #[doc(hidden)]
     pub fn racks(&self) -> &[String] {
         &self.racks
     }
@@ -160,7 +157,6 @@ impl File {
     }
 
     /// The database that the cluster models, if any.
-    #[doc(hidden)]
     pub fn database(&self) -> Option<&DatabaseConfig> {
         self.terms.as_ref()
     }

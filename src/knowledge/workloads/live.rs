@@ -22,7 +22,6 @@ impl LiveSettings {
     pub const USUAL: Self =
         Self { fsync: true, cut: Cut::Drop, tls: false, start_timeout: 120 * SECOND };
 
-    #[doc(hidden)]
     pub fn start_timeout(self) -> Duration {
         Duration::from_nanos(self.start_timeout)
     }

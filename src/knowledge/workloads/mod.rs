@@ -11,7 +11,6 @@ mod cluster_fields;
 mod data_centres;
 mod directions;
 mod durability;
-pub mod earlier;
 mod existing;
 mod faults;
 mod file;
@@ -66,7 +65,7 @@ pub use remedies::{Remedies, Remedy};
 pub use saved_run::CLUSTER_TABLES;
 pub use schedule::{Branch, Schedule};
 pub use servers::{server_settings, unknown_settings, unknown_settings_caveat};
-pub use spec::RunSpec;
+pub use spec::Workload;
 pub use symptom::{NamedAnomaly, Symptom, Symptoms, ZOMBIE_READ};
 pub use target::Target;
 pub use variation::Conflict;
@@ -124,7 +123,6 @@ impl Expectation {
     pub const DURABLE: Self = Self::Symptom(Symptom::LostCas);
 
     /// Deleted data comes back. Like [`Self::DURABLE`], this is a value that no name has stood for.
-    #[doc(hidden)]
     pub const ZOMBIE_READ: Self = Self::Symptom(Symptom::DirtyRead);
 
     /// All expectations that have a name of their own.
@@ -162,7 +160,6 @@ impl Expectation {
     }
 
     /// Whether a run must keep the guarantee of its configuration, however weak that is.
-    #[doc(hidden)]
     pub fn is_of_guarantee(self) -> bool {
         matches!(self, Self::Promise | Self::DURABLE)
     }

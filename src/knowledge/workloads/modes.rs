@@ -1,6 +1,5 @@
 //! Selects the modes of a real system, by their own names or by the vendor's settings.
 
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::protocol::NODE_COUNT_MAX;
 use quorate_harness::support::text::warn_once;
 
@@ -59,12 +58,10 @@ impl Selection<'_> {
     fn of_cluster(&self) -> Option<Field<String>> {
         let in_url = self.existing.map(Existing::settings).unwrap_or_default();
         let in_url = in_url.into_iter().find(|(name, _)| *name == self.access.option());
-        // Release 7e51d23 has the same default modes for every cluster.
-        let reported =
-            self.spec.view().filter(|_| !before_0_2()).and_then(|view| match self.access {
-                Access::Read => view.read,
-                Access::Write => view.write,
-            });
+        let reported = self.spec.view().and_then(|view| match self.access {
+            Access::Read => view.read,
+            Access::Write => view.write,
+        });
         let value = in_url.map(|(_, value)| value).or(reported.map(str::to_owned))?;
         Some(Field { value, place: self.file.place("system.url").cloned().unwrap_or_default() })
     }

@@ -1,10 +1,11 @@
 //! The objects that clients operate on, and their functions.
 
+use std::collections::BTreeMap;
+
 use quorate_harness::generator::Mix;
 use quorate_harness::program::Interface;
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::Object;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::list;
 
 use super::file::{Field, File, Place};
@@ -140,7 +141,7 @@ fn weighted(object: Object) -> Vec<&'static str> {
 
 /// The weights of the functions.
 pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mix, WorkloadError> {
-    type Weights = SortedMap<String, i64>;
+    type Weights = BTreeMap<String, i64>;
     let functions: Vec<&str> =
         weights(object, Mix { read: 0, write: 0, cas: 0 }).map(|(name, _)| name).collect();
     // Objects with a single function have no reads.

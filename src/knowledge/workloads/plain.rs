@@ -10,7 +10,6 @@ use crate::databases::settings::{DatabaseConfig, PLAIN_QUORUMS};
 
 impl File {
     /// The same cluster as a database, with only the settings that are given; `None` if plain quorums cannot describe it.
-    #[doc(hidden)]
     pub fn as_plain_quorums(&self) -> Option<DatabaseConfig> {
         let mut config =
             DatabaseConfig { system: PLAIN_QUORUMS.to_owned(), ..DatabaseConfig::default() };
@@ -38,7 +37,6 @@ impl File {
     }
 
     /// Sets a field of the table `cluster` from `--set NAME=VALUE`.
-    #[doc(hidden)]
     pub fn set_of_cluster(&mut self, name: &str, value: &str) -> Result<(), WorkloadError> {
         let place = Place::Option("--set");
         let Some(name) = fields_of("cluster").into_iter().find(|field| same(field, name)) else {

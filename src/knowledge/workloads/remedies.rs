@@ -2,11 +2,10 @@
 //! system's table and computes what each guarantees.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fmt;
 
-use quorate_harness::compat::release::Release;
 use quorate_harness::promise::{Condition, Hazards, Survived, keeps_acknowledged};
-use quorate_harness::support::sorted::SortedMap;
 
 use crate::databases::settings::{DatabaseSetting, DatabaseSettings, Value};
 
@@ -158,7 +157,7 @@ impl<'a> DatabaseSettings<'a> {
     /// All other possible configurations, those with fewer changes first if otherwise equal.
     fn candidates(&self, hazards: Hazards) -> Vec<Candidate<'a>> {
         // Many settings translate to the same cluster.
-        let mut known: SortedMap<String, Option<Strength>> = SortedMap::new();
+        let mut known: BTreeMap<String, Option<Strength>> = BTreeMap::new();
         let candidate = |choice: Self| {
             let model = choice.model().ok()?;
             let strength =
@@ -172,8 +171,7 @@ impl<'a> DatabaseSettings<'a> {
                 .filter(|((_, old), new)| old == new)
                 .map(|((setting, _), _)| setting.option)
                 .collect();
-            Release::asked() <= Release::Fifth
-                || !(self.system.behaviour.is_dominated)(choice, &kept)
+            !(self.system.behaviour.is_dominated)(choice, &kept)
         };
         self.variations(|_| true)
             .into_iter()

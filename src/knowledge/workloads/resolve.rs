@@ -1,5 +1,6 @@
 //! Resolves a parsed workload: fills in defaults and rejects invalid settings, with the line or option at fault.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate_harness::client::Action;
@@ -15,7 +16,6 @@ use quorate_harness::protocol::{
 use quorate_harness::quorum::Rule;
 use quorate_harness::scheduler::{Script, ScriptError};
 use quorate_harness::simulator::{NetworkSettings, SimSettings};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use quorate_harness::support::wording::list;
 use quorate_harness::world::Bandwidth;
@@ -23,7 +23,7 @@ use quorate_harness::world::Bandwidth;
 use super::faults::fault;
 use super::file::{Duration, Field, File, Nodes, Place, Source, is_foreign};
 use super::{
-    Clients, Expectation, RunSpec, WorkloadError, cluster_fields, data_centres, name, objects,
+    Clients, Expectation, Workload, WorkloadError, cluster_fields, data_centres, name, objects,
     program, quorums, schedule, system, tls,
 };
 use crate::cluster::site::Location;
@@ -176,16 +176,14 @@ impl NodeTraits {
 impl File {
     /// Fills in defaults and validates everything, for simulation. Rejects installed systems and external programs,
     /// which cannot be simulated.
-    #[doc(hidden)]
-    pub fn to_simulated_spec(&self) -> Resolved<RunSpec> {
+    pub fn resolve(&self) -> Resolved<Workload> {
         system::refuse(self)?;
         program::refuse(self)?;
-        self.to_spec()
+        self.resolve_to_run()
     }
 
-    /// Like [`Self::to_simulated_spec`], but the nodes may also be real ones.
-    #[doc(hidden)]
-    pub fn to_spec(&self) -> Resolved<RunSpec> {
+    /// Like [`Self::resolve`], but the nodes may also be real ones.
+    pub fn resolve_to_run(&self) -> Resolved<Workload> {
         let existing = system::existing(self)?;
         let mut real = system::choice(self, existing.as_ref())?;
         let needed = real.as_ref().and_then(|real| {
@@ -219,7 +217,7 @@ impl File {
         target: Target,
         config: Configuration,
         node_names: Vec<String>,
-    ) -> Resolved<RunSpec> {
+    ) -> Resolved<Workload> {
         let source = &self.source;
         let traits = self.traits(&target, config.protocol);
         let sync_latency = self.sync_latency(&config)?;
@@ -240,7 +238,7 @@ impl File {
             let problem = format!("{} faults; expected at most {FAULTS_MAX}", self.nemesis.len());
             return Err(source.error(&raw.fault.place, "nemesis.fault", problem));
         }
-        let mut workload = RunSpec {
+        let mut workload = Workload {
             name: name::name(self, target.real(), target.program(), &config),
             about: self.get_or("about", String::new())?,
             expect,
@@ -384,16 +382,6 @@ pub(super) fn cluster(
         }
     }
     data_centres::choose(file, &names, &mut config)?;
-    let expects_violation = file.get::<String>("expect")?.is_some_and(|Field { value, place }| {
-        let is_named =
-            |expect: Expectation| expect.is_found() && expect.name().eq_ignore_ascii_case(&value);
-        matches!(place, Place::File(_)) && Expectation::all().any(is_named)
-    });
-    let has = |name: &str| file.place(name).is_some();
-    let config =
-        crate::workloads::earlier::keep_query(&config, has, expects_violation).unwrap_or(config);
-    let config =
-        crate::workloads::earlier::keep_ballots(&config, has, &source.path).unwrap_or(config);
     promise::check(&config).map_err(|Impossible { field, problem }| {
         let name = format!("cluster.{field}");
         let given = file.first([name.as_str(), "cluster.read_quorums"]);
@@ -416,7 +404,7 @@ fn node_names(file: &File) -> Resolved<Option<Vec<String>>> {
             numbered(count)
         }
         Some(Field { value: Nodes::Names(names), place }) => {
-            let mut seen = SortedSet::new();
+            let mut seen = BTreeSet::new();
             if let Some(twice) = names.iter().find(|name| !seen.insert(name.as_str())) {
                 let problem = format!("node \"{twice}\" is duplicated; expected different names");
                 return Err(source.error(place, "cluster.nodes", problem));
@@ -463,16 +451,8 @@ fn script(file: &File, config: &Configuration, names: &[String]) -> Resolved<Opt
         };
         return Err(mistake(ScriptError { line, problem }));
     }
-    let about = file.get_or("about", String::new())?;
-    match script.perform(&Arc::new(config.clone())).map_err(mistake) {
-        Err(error) if crate::workloads::earlier::may_be_of_earlier_caspaxos(config, &about) => {
-            tracing::warn!(
-                "{error}; the protocol may have changed since, so impossible steps are skipped"
-            );
-            Ok(Some(script.lenient()))
-        }
-        performed => performed.map(|_| Some(script)),
-    }
+    script.perform(&Arc::new(config.clone())).map_err(mistake)?;
+    Ok(Some(script))
 }
 
 pub(super) fn numbered(count: i64) -> Vec<String> {
@@ -523,8 +503,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         None => Writers::All,
         Some(field) => one_of(source, &field, "clients.writers", Writers::ALL, Writers::name)?,
     };
-    let is_gentle = file.place("system.url").is_some()
-        && crate::workloads::earlier::has_gentle_rate(&source.path);
+    let is_gentle = file.place("system.url").is_some();
     let usual_pace = (is_only_counter || is_gentle || file.has("runbook"))
         .then(|| Pace::Poisson(interval_of_rate(default::RATE)));
     let pace = pace(file)?.or(usual_pace);
@@ -599,12 +578,12 @@ fn not_too_frequent(
 }
 
 /// The nodes that stay isolated during the check of recovery.
-fn recovery_without(file: &File, workload: &RunSpec, kind: Kind) -> Resolved<Vec<NodeId>> {
+fn recovery_without(file: &File, workload: &Workload, kind: Kind) -> Resolved<Vec<NodeId>> {
     const NAME: &str = "clients.recovery_without";
     let Some(Field { value, place }) = file.get::<Vec<String>>(NAME)? else {
         return Ok(Vec::new());
     };
-    let RunSpec { clients, node_names: names, .. } = workload;
+    let Workload { clients, node_names: names, .. } = workload;
     let problem = if let Some(unknown) = value.iter().find(|name| !names.contains(name)) {
         format!("unknown node \"{unknown}\"; expected {}", list(names))
     } else if kind != Kind::ProtocolSettings {

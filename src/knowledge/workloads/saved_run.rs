@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 
 use super::file::{File, Place};
 use super::resolve::Resolved;
-use super::{Aspect, Expectation, RunSpec, system};
+use super::{Aspect, Expectation, Workload, system};
 use crate::cluster::own_server::Chosen;
 use crate::workloads::Target;
 
@@ -44,7 +44,6 @@ fn is_of_cluster(field: &str) -> bool {
 
 impl File {
     /// Its cluster, with the clients, the network and the faults of its table `finding.search`.
-    #[doc(hidden)]
     pub fn search(&self) -> Resolved<Self> {
         let mut search = Self::parse_part(&self.source.path, &self.source.text, Part::Search)?;
         search
@@ -53,7 +52,6 @@ impl File {
         Ok(search)
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn without_script(&self) -> Self {
         let mut file = self.clone();
@@ -62,7 +60,6 @@ impl File {
     }
 
     /// Lets its script skip the steps that a fix has made impossible.
-    #[doc(hidden)]
     pub fn make_script_lenient(&mut self) {
         if let Some(field) = self.fields.get_mut("script")
             && let toml::Value::String(script) = &mut field.value
@@ -71,15 +68,13 @@ impl File {
         }
     }
 
-    #[doc(hidden)]
     pub fn set_name_and_expectation(&mut self, name: &str, expect: &str) {
         self.set("name", Place::Default, Some(name));
         self.set("expect", Place::Default, Some(expect));
     }
 
     /// Whether it has the same kind of nodes as a run.
-    #[doc(hidden)]
-    pub fn has_nodes_like(&self, other: &RunSpec) -> bool {
+    pub fn has_nodes_like(&self, other: &Workload) -> bool {
         let table = match &other.target {
             Target::Simulated => None,
             Target::Program(program) => Some(program.interface.name()),
@@ -92,10 +87,12 @@ impl File {
 
     /// A campaign of a built-in system, with the cluster that was drawn for this run. On another one, a finding would not come
     /// back at its known rate.
-    fn with_its_choices(&self, campaign: &RunSpec) -> Resolved<RunSpec> {
+    fn with_its_choices(&self, campaign: &Workload) -> Resolved<Workload> {
         let mut chosen = campaign.clone();
         let is_drawn = !campaign.varied.is_empty() && campaign.own_server().is_none();
-        let Some(own) = is_drawn.then(|| self.to_spec().ok()).flatten() else { return Ok(chosen) };
+        let Some(own) = is_drawn.then(|| self.resolve_to_run().ok()).flatten() else {
+            return Ok(chosen);
+        };
         let varies = |aspect| campaign.varied.contains(&aspect);
         if varies(Aspect::Nodes) {
             chosen
@@ -127,11 +124,10 @@ impl File {
     }
 
     /// Its load and its faults, on the cluster of another run.
-    #[doc(hidden)]
-    pub fn on_cluster_of(&self, other: &RunSpec) -> Resolved<RunSpec> {
+    pub fn on_cluster_of(&self, other: &Workload) -> Resolved<Workload> {
         let mut file = self.clone();
         file.fields.retain(|name, _| !is_of_cluster(name));
-        let RunSpec { mut target, config, node_names, like, varied, expect, .. } =
+        let Workload { mut target, config, node_names, like, varied, expect, .. } =
             self.with_its_choices(other)?;
         // The next release belongs to the faults, and the isolation level to the load.
         let has_upgrade = self.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
@@ -163,6 +159,6 @@ impl File {
         }
         run.check().map_err(|conflict| self.source.problem(conflict.to_string()))?;
         run.live.start_timeout = other.live.start_timeout;
-        Ok(RunSpec { like, varied, expect, ..run })
+        Ok(Workload { like, varied, expect, ..run })
     }
 }

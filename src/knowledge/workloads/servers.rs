@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_harness::client::Version;
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::toml_text::TomlText as _;
 
 use super::file::{Field, File, Place, RawFault};
 use super::resolve::{Resolved, many_of, within};
-use super::{Aspect, RunSpec, cluster_fields, own_server};
+use super::{Aspect, Workload, cluster_fields, own_server};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::Access;
 use crate::databases::live::{RealCluster, Release, System, VALUE_SIZE_MAX};
@@ -40,7 +39,7 @@ pub fn server_settings(real: &RealCluster) -> BTreeMap<String, String> {
     real.spec().server_settings.iter().map(named).collect()
 }
 
-impl RunSpec {
+impl Workload {
     /// A version as the logs of its servers write it.
     pub fn show_version(&self, version: Version) -> String {
         self.real().map_or_else(
@@ -52,7 +51,6 @@ impl RunSpec {
 
 impl RealCluster {
     /// The settings that go to the servers unchanged, by their names in `--set`.
-    #[doc(hidden)]
     pub fn passed_settings(&self) -> BTreeMap<String, String> {
         server_settings(self)
     }
@@ -160,7 +158,7 @@ pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
 }
 
 /// Rejects what these fields and the faults of servers cannot be combined with.
-pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
+pub(super) fn check(file: &File, workload: &Workload) -> Resolved<()> {
     let Some(choice) = workload.real() else { return Ok(()) };
     let source = &file.source;
     let is_existing = workload.target.is_existing();
@@ -201,20 +199,18 @@ pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
 
 impl File {
     /// Adds a rolling upgrade to this version.
-    #[doc(hidden)]
     pub fn upgrade_to(&mut self, version: &str) {
         const OPTION: &str = "--upgrade-to";
         self.set_of_system("upgrade_to", OPTION, Some(version));
         if !self.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE)) {
             let fault =
                 Field { value: FaultKind::UPGRADE.name.to_owned(), place: Place::Option(OPTION) };
-            self.nemesis.push(RawFault { fault, fields: SortedMap::new() });
+            self.nemesis.push(RawFault { fault, fields: BTreeMap::new() });
         }
     }
 
     /// The aspects that no field or option has set. Faults and time are left to the caller, since they have defaults by
     /// now.
-    #[doc(hidden)]
     pub fn open_aspects(&self, real: &RealCluster) -> BTreeSet<Aspect> {
         let has = |names: &[&str]| self.first(names.iter().copied()).is_some();
         let has_mode = |access| {

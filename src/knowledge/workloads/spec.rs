@@ -17,10 +17,10 @@ use crate::cluster::own_server::OwnServer;
 use crate::databases::live::{Existing, RealCluster};
 use crate::workloads::{LiveSettings, Target};
 
-/// Everything about a run but its seed, with a value for every setting. [`File::to_spec`](super::File::to_spec) makes one
+/// Everything about a run but its seed, with a value for every setting. [`File::resolve_to_run`](super::File::resolve_to_run) makes one
 /// from what a user has written, and campaigns change copies of it.
 #[derive(Debug, Clone, PartialEq)]
-pub struct RunSpec {
+pub struct Workload {
     /// From the file, the file name, or the configuration that was requested.
     pub name: String,
     pub about: String,
@@ -59,7 +59,7 @@ pub struct RunSpec {
     pub max_downtime: Option<Nanos>,
 }
 
-impl RunSpec {
+impl Workload {
     /// The cluster of a real system, whoever starts it.
     pub fn real(&self) -> Option<&RealCluster> {
         self.target.real()

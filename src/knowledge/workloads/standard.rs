@@ -37,13 +37,11 @@ impl File {
     }
 
     /// Whether the file or an option sets a field, such as `clients.rate`.
-    #[doc(hidden)]
     pub fn has(&self, name: &str) -> bool {
         self.place(name).is_some()
     }
 
     /// Whether the workload has a nemesis or a runbook.
-    #[doc(hidden)]
     pub fn has_faults(&self) -> bool {
         !self.nemesis.is_empty() || self.has("runbook")
     }
@@ -62,9 +60,8 @@ mod tests {
     fn the_standard_workload_is_the_first_of_the_first_steps() {
         // A link into `workloads/`, because a package cannot include a file outside its folder.
         let text = include_str!("standard.toml");
-        let first =
-            File::parse(Path::new("majority-abd.toml"), text).unwrap().to_simulated_spec().unwrap();
-        let standard = File::standard().to_simulated_spec().unwrap();
-        assert_eq!(super::super::RunSpec { about: first.about.clone(), ..standard }, first);
+        let first = File::parse(Path::new("majority-abd.toml"), text).unwrap().resolve().unwrap();
+        let standard = File::standard().resolve().unwrap();
+        assert_eq!(super::super::Workload { about: first.about.clone(), ..standard }, first);
     }
 }

@@ -6,7 +6,6 @@ use std::fmt;
 
 use quorate_checker::Anomaly;
 use quorate_harness::names;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::counted;
 use serde::Serialize;
 
@@ -52,14 +51,12 @@ names! {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Symptoms {
     #[serde(flatten)]
-    counts: SortedMap<Symptom, u64>,
+    counts: BTreeMap<Symptom, u64>,
     /// Programs match `Symptom` exhaustively, so this one has no variant.
     #[serde(rename = "zombie-read", skip_serializing_if = "quorate_harness::world::is_zero")]
-    #[doc(hidden)]
     pub zombie_reads: u64,
     /// The keys whose counterexample is a zombie read, each with its class. The released `Violation` has no field for that.
     #[serde(skip)]
-    #[doc(hidden)]
     pub zombie_keys: BTreeMap<String, Anomaly>,
 }
 
@@ -144,13 +141,11 @@ impl Symptoms {
     }
 
     /// What the anomaly of a key of this run is called.
-    #[doc(hidden)]
     pub fn anomaly_on(&self, key: &str, class: Anomaly) -> NamedAnomaly {
         NamedAnomaly { class, is_zombie_read: self.zombie_keys.get(key) == Some(&class) }
     }
 
     /// A line for each observed symptom.
-    #[doc(hidden)]
     pub fn in_words(&self) -> Vec<String> {
         let zombies = (self.zombie_reads > 0).then_some((
             ZOMBIE_READ,

@@ -189,7 +189,6 @@ fn statements(file: &File, system: &System) -> Result<Statements, WorkloadError>
 
 impl File {
     /// Its files for TLS, and whether certificates may name any host.
-    #[doc(hidden)]
     pub fn tls_options(&self) -> Result<(Option<TlsFiles>, bool), WorkloadError> {
         let skips_hostname = self.get::<bool>("system.tls_skip_hostname")?;
         Ok((tls(self)?, skips_hostname.is_some_and(|field| field.value)))

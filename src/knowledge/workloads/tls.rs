@@ -1,6 +1,6 @@
 //! The field `network.tls`, which needs embedded nodes with names that certificates can have.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::file::{File, Place};
 use super::resolve::{Kind, NodeTraits, Resolved};
@@ -26,7 +26,7 @@ pub(super) fn tls(file: &File, traits: &NodeTraits, nodes: &[String]) -> Resolve
     if traits.kind != Kind::ProtocolSettings {
         return wrong(format!("only embedded nodes have it, not {}; expected false", traits.name));
     }
-    let mut seen = SortedSet::new();
+    let mut seen = BTreeSet::new();
     for node in nodes {
         if !is_valid_name(node) {
             return wrong(format!(

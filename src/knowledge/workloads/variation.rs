@@ -8,7 +8,7 @@ use quorate_harness::nemesis::{FaultKind, FaultSchedule, Targets};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::{Configuration, Object};
 
-use super::{Aspect, RunSpec, cluster_fields, durability, objects, resolve};
+use super::{Aspect, Workload, cluster_fields, durability, objects, resolve};
 use crate::databases::live::IsolationMode;
 use crate::workloads::Target;
 
@@ -17,7 +17,7 @@ use crate::workloads::Target;
 #[error("{0}")]
 pub struct Conflict(String);
 
-impl RunSpec {
+impl Workload {
     /// Lets a campaign vary these aspects, if it can do so for this system.
     pub fn vary(&mut self, mut varied: BTreeSet<Aspect>) {
         // Other objects, compare-and-sets and batches cannot have deletes.

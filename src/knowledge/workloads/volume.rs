@@ -4,13 +4,13 @@ use quorate_harness::generator::{Mix, Pace};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 
-use super::RunSpec;
+use super::Workload;
 use crate::databases::live::Volume;
 
 /// What a client without a rate is assumed to need for an operation.
 const OPERATION_TIME: Nanos = MILLISECOND;
 
-impl RunSpec {
+impl Workload {
     /// What one run writes to its cluster.
     pub fn volume(&self) -> Volume {
         let clients = &self.clients;

@@ -16,11 +16,11 @@ use quorate_harness::support::toml_text::{InlineTable, Lines, QuotedKey, TomlTex
 use quorate_harness::world::Bandwidth;
 
 use super::program::word;
-use super::{RunSpec, client_program, cluster_fields, data_centres, objects, own_server, slug};
+use super::{Workload, client_program, cluster_fields, data_centres, objects, own_server, slug};
 use crate::cluster::endpoint::TlsFiles;
 use crate::databases::live::RealCluster;
 
-impl RunSpec {
+impl Workload {
     /// The text of a workload file that resolves to this workload.
     ///
     /// # Panics

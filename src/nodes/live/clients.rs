@@ -47,12 +47,12 @@ impl Timeouts {
 
 /// The clients of a run.
 #[derive(Debug)]
-pub struct Clients {
+pub struct ClientTasks {
     questions: mpsc::UnboundedSender<Request>,
     _threads: Vec<Background>,
 }
 
-impl Clients {
+impl ClientTasks {
     /// Starts the clients, in a network namespace if one is named. Operations time out after `max_wait`. `tell`
     /// receives each completion with the time since `began`, and returns false to stop the clients.
     pub fn start(

@@ -7,7 +7,7 @@ use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use quorate_harness::client::{Client, Operation, Request};
-use quorate_harness::nemesis::Change;
+use quorate_harness::nemesis::FaultAction;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{Completion, Traffic, World, WorldError};
@@ -89,7 +89,7 @@ impl World for Direct {
         self.unsent.push(Request { process, node, operation });
     }
 
-    fn apply(&mut self, _change: &Change) -> bool {
+    fn apply(&mut self, _change: &FaultAction) -> bool {
         false
     }
 

@@ -21,6 +21,7 @@ pub use located::{Found, PodFault, Search, current_context};
 pub use measure::{NodeLatencies, measure};
 pub use removal::{Leftover, remove_registers};
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -30,9 +31,8 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use quorate_checker::Cancel;
-use quorate_harness::nemesis::{Change, Link};
+use quorate_harness::nemesis::{FaultAction, Link};
 use quorate_harness::protocol::{NodeId, NodeSet};
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::text::without_middle;
 use quorate_harness::world::{Failovers, LiveError};
 use quorate_knowledge::cluster::PublishedPorts;
@@ -152,7 +152,7 @@ pub(super) struct ExistingNodes {
     identities: Identities,
     failovers: FailoverCount,
     guard: Guard,
-    faults: SortedMap<(Effect, Target), Active>,
+    faults: BTreeMap<(Effect, Target), Active>,
     /// Those that the last change has begun.
     new: Vec<(Effect, Target)>,
     /// Commands that wait for others on the same node, in order.
@@ -162,7 +162,7 @@ pub(super) struct ExistingNodes {
     /// The numbers of the faults that were not seen to take effect.
     unconfirmed: Vec<usize>,
     /// The effects that were seen.
-    confirmed: SortedSet<Effect>,
+    confirmed: BTreeSet<Effect>,
     failure: Option<LiveError>,
     has_failed: bool,
     /// Removes the registers if the harness dies; `None` if this process has not created them.
@@ -224,13 +224,13 @@ impl ExistingNodes {
             cluster,
             requests,
             log,
-            faults: SortedMap::new(),
+            faults: BTreeMap::new(),
             waiting: Vec::new(),
             running: Vec::new(),
             new: Vec::new(),
             checks: Vec::new(),
             unconfirmed: Vec::new(),
-            confirmed: SortedSet::new(),
+            confirmed: BTreeSet::new(),
             failure: None,
             has_failed: false,
             cleaner,
@@ -581,8 +581,8 @@ impl Hosts for ExistingNodes {
         self.unconfirmed.push(number);
     }
 
-    fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
-        let Change::Stop(nodes) = change else { return Ok(false) };
+    fn apply_special(&mut self, change: &FaultAction) -> Result<bool, LiveError> {
+        let FaultAction::Stop(nodes) = change else { return Ok(false) };
         Ok(self.begin(Effect::Delete, &nodes.iter().map(|node| (*node, None)).collect::<Vec<_>>()))
     }
 

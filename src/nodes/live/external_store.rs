@@ -5,18 +5,18 @@ use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use quorate_harness::client::{Client, Operation, Request};
-use quorate_harness::nemesis::{Change, FaultAction};
+use quorate_harness::nemesis::FaultAction;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{Completion, Traffic, World};
 
 use super::PULSE;
-use super::clients::Clients;
+use super::clients::ClientTasks;
 
 /// Clients of an external store, with a callback for faults.
 pub struct ExternalStore<B> {
     began: Instant,
-    clients: Clients,
+    clients: ClientTasks,
     learned: Receiver<(Nanos, Completion)>,
     breaks: B,
 }
@@ -35,7 +35,7 @@ impl<B: FnMut(&FaultAction) -> bool> ExternalStore<B> {
         let began = Instant::now();
         let (sender, learned) = channel();
         let tell = move |at, completion| sender.send((at, completion)).is_ok();
-        let clients = Clients::start(clients, None, max_wait, began, tell)?;
+        let clients = ClientTasks::start(clients, None, max_wait, began, tell)?;
         Ok(Self { began, clients, learned, breaks })
     }
 }
@@ -53,8 +53,8 @@ impl<B: FnMut(&FaultAction) -> bool> World for ExternalStore<B> {
         self.clients.invoke(Request { process, node, operation });
     }
 
-    fn apply(&mut self, change: &Change) -> bool {
-        change.to_action().is_some_and(|action| (self.breaks)(&action))
+    fn apply(&mut self, change: &FaultAction) -> bool {
+        (self.breaks)(change)
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {

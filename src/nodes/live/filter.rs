@@ -1,12 +1,12 @@
 //! Partitions and packet loss by nftables: rules on each node that drop packets from other nodes.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
 use std::thread::{self, ScopedJoinHandle};
 
 use quorate_harness::nemesis::Link;
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::sorted::SortedSet;
 
 /// The packets that nodes drop.
 #[derive(Debug)]
@@ -17,14 +17,14 @@ pub(super) struct Filter {
     /// Packet loss between nodes, in thousandths.
     loss: u32,
     /// Cut links: from, to.
-    cuts: SortedSet<Link>,
+    cuts: BTreeSet<Link>,
 }
 
 impl Filter {
     /// No cut links between nodes at these addresses, and random packet loss with probability `loss`.
     pub(super) fn new(addresses: Vec<Ipv4Addr>, port: Option<u16>, loss: f64) -> Self {
         let loss = (loss * 1000.0).round() as u32;
-        Self { addresses, port, loss, cuts: SortedSet::new() }
+        Self { addresses, port, loss, cuts: BTreeSet::new() }
     }
 
     pub(super) fn address(&self, id: NodeId) -> Ipv4Addr {
@@ -45,7 +45,7 @@ impl Filter {
     ) -> io::Result<bool> {
         let mut change =
             |link: &&Link| if is_cut { self.cuts.insert(**link) } else { self.cuts.remove(*link) };
-        let changed: SortedSet<_> = links.iter().filter(&mut change).map(|(_, to)| *to).collect();
+        let changed: BTreeSet<_> = links.iter().filter(&mut change).map(|(_, to)| *to).collect();
         let any = !changed.is_empty();
         self.install(changed, install).map(|()| any)
     }

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Instant;
 
-use quorate_harness::nemesis::{Change, Link};
+use quorate_harness::nemesis::{FaultAction, Link};
 use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::world::servers::Servers;
 use quorate_harness::world::{LiveError, Traffic, TrafficTimeline, each};
@@ -19,15 +19,15 @@ pub const LOGS: &str = "log";
 /// whether that changed anything; the defaults are for faults that the nodes do not support.
 pub(super) trait Hosts: Debug {
     /// Applies a change.
-    fn apply(&mut self, change: &Change) -> Result<bool, LiveError> {
+    fn apply(&mut self, change: &FaultAction) -> Result<bool, LiveError> {
         match change {
-            Change::Cut(links) => self.set_cuts(links, true).map_err(LiveError::partition),
-            Change::Heal(links) => self.set_cuts(links, false).map_err(LiveError::partition),
-            Change::SlowLinks { links, factor } => {
+            FaultAction::Cut(links) => self.set_cuts(links, true).map_err(LiveError::partition),
+            FaultAction::Heal(links) => self.set_cuts(links, false).map_err(LiveError::partition),
+            FaultAction::SlowLinks { links, factor } => {
                 let slowed = self.set_slowness(links, *factor);
                 slowed.map_err(|error| LiveError::SetUp { what: "slow links", error })
             }
-            Change::Kill { nodes, lose_unsynced } => {
+            FaultAction::Kill { nodes, lose_unsynced } => {
                 let killed: Vec<NodeId> =
                     nodes.iter().copied().filter(|node| self.kill(*node, *lose_unsynced)).collect();
                 if *lose_unsynced {
@@ -35,27 +35,27 @@ pub(super) trait Hosts: Debug {
                 }
                 Ok(!killed.is_empty())
             }
-            Change::Wipe(nodes) => try_each(nodes, |node| {
+            FaultAction::Wipe(nodes) => try_each(nodes, |node| {
                 let has_run = self.kill(node, true);
                 if has_run { self.wipe(node).map(|()| true) } else { Ok(false) }
             }),
-            Change::Start(nodes) => try_each(nodes, |node| self.start(node)),
-            Change::Pause(nodes) => Ok(each(nodes, |node| self.pause(*node))),
-            Change::Resume(nodes) => Ok(each(nodes, |node| self.resume(*node))),
-            Change::SetClocks(offsets) => {
+            FaultAction::Start(nodes) => try_each(nodes, |node| self.start(node)),
+            FaultAction::Pause(nodes) => Ok(each(nodes, |node| self.pause(*node))),
+            FaultAction::Resume(nodes) => Ok(each(nodes, |node| self.resume(*node))),
+            FaultAction::SetClocks(offsets) => {
                 Ok(each(offsets, |(node, offset)| self.set_clock_offset(*node, *offset)))
             }
-            Change::SlowDisks { nodes, factor } => {
+            FaultAction::SlowDisks { nodes, factor } => {
                 Ok(each(nodes, |node| self.set_disk_slowness(*node, *factor)))
             }
-            Change::FillDisks(nodes) => try_each(nodes, |node| self.fill_disk(node)),
-            Change::FreeDisks(nodes) => try_each(nodes, |node| self.free_disk(node)),
+            FaultAction::FillDisks(nodes) => try_each(nodes, |node| self.fill_disk(node)),
+            FaultAction::FreeDisks(nodes) => try_each(nodes, |node| self.free_disk(node)),
             special => self.apply_special(special),
         }
     }
 
     /// Applies a change that only one kind of nodes has, and that therefore has no method here.
-    fn apply_special(&mut self, _change: &Change) -> Result<bool, LiveError> {
+    fn apply_special(&mut self, _change: &FaultAction) -> Result<bool, LiveError> {
         Ok(false)
     }
 

@@ -19,6 +19,7 @@ mod upkeep;
 
 pub use slow_disks::can_slow_disks;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,12 +28,10 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
-use quorate_harness::nemesis::{Change, Link, Maintenance};
+use quorate_harness::nemesis::{FaultAction, Link, Maintenance};
 use quorate_harness::promise::Hazards;
 use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::simulator::NetworkSettings;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::world::servers::{Servers, Setup};
 use quorate_harness::world::{LiveError, each};
 use quorate_knowledge::cluster::endpoint::{Access, Login};
@@ -476,34 +475,36 @@ impl Installed {
 }
 
 impl Hosts for Installed {
-    fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
+    fn apply_special(&mut self, change: &FaultAction) -> Result<bool, LiveError> {
         Ok(match change {
-            Change::KillWhen { nodes, trigger, watched, lose_unsynced } => each(nodes, |id| {
+            FaultAction::KillWhen { nodes, trigger, watched, lose_unsynced } => each(nodes, |id| {
                 self.kill_when(*id, (watched.unwrap_or(*id), trigger.clone()), *lose_unsynced)
             }),
-            Change::Stop(nodes) => each(nodes, |id| self.shut_down(*id)),
-            Change::Upgrade(nodes) => each(nodes, |id| self.upgrade(*id)),
-            Change::Damage(nodes, damage) => {
+            FaultAction::Stop(nodes) => each(nodes, |id| self.shut_down(*id)),
+            FaultAction::Upgrade(nodes) => each(nodes, |id| self.upgrade(*id)),
+            FaultAction::Damage(nodes, damage) => {
                 each(nodes, |id| self.plan_damage(*id, damage.clone()))
             }
-            Change::Event(event) => self.undergo(*event)?,
-            Change::Own { kind, nodes, is_on } => self.apply_own(*kind, nodes, *is_on)?,
-            Change::Maintain(nodes, Maintenance::Compact) if self.real.system.upkeep.is_some() => {
+            FaultAction::Event(event) => self.undergo(*event)?,
+            FaultAction::Own { kind, nodes, is_on } => self.apply_own(*kind, nodes, *is_on)?,
+            FaultAction::Maintain(nodes, Maintenance::Compact)
+                if self.real.system.upkeep.is_some() =>
+            {
                 self.assign(upkeep::Task::Compact(nodes.clone()));
                 true
             }
-            Change::EndMaintenance(_, Maintenance::Compact)
+            FaultAction::EndMaintenance(_, Maintenance::Compact)
                 if self.real.system.upkeep.is_some() =>
             {
                 true
             }
-            Change::Maintain(nodes, what) => each(nodes, |id| self.maintain(*id, *what)),
-            Change::EndMaintenance(nodes, what) => {
+            FaultAction::Maintain(nodes, what) => each(nodes, |id| self.maintain(*id, *what)),
+            FaultAction::EndMaintenance(nodes, what) => {
                 each(nodes, |id| self.end_maintenance(*id, *what))
             }
-            Change::RemoveMembers(nodes) => each(nodes, |id| self.decommission(*id)),
-            Change::AddMembers(nodes) => each(nodes, |id| self.recommission(*id, true)),
-            Change::Isolate(id, links) => {
+            FaultAction::RemoveMembers(nodes) => each(nodes, |id| self.decommission(*id)),
+            FaultAction::AddMembers(nodes) => each(nodes, |id| self.recommission(*id, true)),
+            FaultAction::Isolate(id, links) => {
                 if let Some((_, logged)) = self.real.snapshot_transfer() {
                     let transfer = self.real.system.internals.snapshot_transfer;
                     let logs = if transfer.is_some_and(|transfer| transfer.is_logged_by_sender) {
@@ -622,7 +623,7 @@ impl Hosts for Installed {
     fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
         // New rules count from zero.
         for (number, cut) in std::mem::take(&mut self.cuts) {
-            let receivers: SortedSet<NodeId> = cut.iter().map(|(_, to)| *to).collect();
+            let receivers: BTreeSet<NodeId> = cut.iter().map(|(_, to)| *to).collect();
             let mut dropped = receivers.into_iter().map(|node| self.netns.has_dropped(node));
             if dropped.find(|dropped| !matches!(dropped, Ok(false))).transpose()?.is_some() {
                 self.unconfirmed.retain(|other| *other != number);
@@ -702,7 +703,7 @@ impl Hosts for Installed {
         };
         let cluster = self.members.cluster();
         let mut asked: Vec<NodeId> = cluster.ids().filter(can_answer).collect();
-        asked.stable_sort_by_key(|position| self.members.at(*position) != self.leaders.latest());
+        asked.sort_by_key(|position| self.members.at(*position) != self.leaders.latest());
         self.members.at(leader_among(asked, self.real.system, &cluster, &self.health_checks)?)
     }
 

@@ -4,6 +4,7 @@
 //! Nodes write to their own files, which a thread follows. With a pipe in between, a slow reader would stall a node, and a
 //! kill of Quorate would lose its last lines. That thread also overwrites any secret of the run that a line has.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, BufWriter, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::FileExt as _;
@@ -12,7 +13,6 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_platform::mask::Mask;
 
@@ -98,7 +98,7 @@ impl MergedLog {
         let out = BufWriter::new(File::create(run.join(MERGED_LOG))?);
         let mut writer = Writer {
             dir: cluster.join(LOGS),
-            logs: SortedMap::new(),
+            logs: BTreeMap::new(),
             out,
             clock,
             began: None,
@@ -141,7 +141,7 @@ impl Drop for MergedLog {
 struct Writer {
     dir: PathBuf,
     /// By source.
-    logs: SortedMap<String, Followed>,
+    logs: BTreeMap<String, Followed>,
     out: BufWriter<File>,
     clock: WallClock,
     began: Option<Instant>,

@@ -48,7 +48,7 @@ use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
 use quorate_harness::client::{Operation, Request, Response};
-use quorate_harness::nemesis::{Change, Link};
+use quorate_harness::nemesis::{FaultAction, Link};
 use quorate_harness::promise::Hazards;
 use quorate_harness::protocol::{NodeId, NodeSet, Object};
 use quorate_harness::simulator::SimSettings;
@@ -59,7 +59,7 @@ use quorate_harness::world::{
     Completion, LiveError, Traffic, TrafficTimeline, World, WorldError, WorldKind,
 };
 use quorate_knowledge::databases::live::Volume;
-use quorate_knowledge::workloads::{LiveSettings, RunSpec, Target};
+use quorate_knowledge::workloads::{LiveSettings, Target, Workload};
 use quorate_platform::leftovers::{self, TempDir};
 use quorate_platform::process::end_orphans;
 
@@ -68,7 +68,7 @@ use clients::Timeouts;
 use direct::Direct;
 use merged_log::MergedLog;
 
-pub use clients::{Clients, LONG_TIMEOUT};
+pub use clients::{ClientTasks, LONG_TIMEOUT};
 pub use delay::can_slow_links;
 pub use existing::{
     Fit, Found, Leftover, Members, NodeLatencies, PodFault, Search, check_nodes_exist,
@@ -165,29 +165,29 @@ enum Event {
 /// The part of a run's description that a live world needs.
 #[derive(Debug, Clone, Copy)]
 pub struct LiveSpec<'r> {
-    pub(crate) target: &'r Target,
+    pub target: &'r Target,
     /// Where Quorate's own nodes run.
-    pub(crate) world: WorldKind,
-    pub(crate) node_names: &'r [String],
+    pub world: WorldKind,
+    pub node_names: &'r [String],
     /// The hazards to prepare for: clocks are skewed by a library, and power failures need separate disks.
-    pub(crate) hazards: Hazards,
+    pub hazards: Hazards,
     /// The number of clients.
-    pub(crate) clients: u32,
+    pub clients: u32,
     /// What they will write.
-    pub(crate) volume: Volume,
+    pub volume: Volume,
     /// Whether the runner never blocks while clients need their thread: it injects no faults, and no client has a session
     /// to keep alive.
-    pub(crate) is_plain_load: bool,
+    pub is_plain_load: bool,
     /// Its latencies are minimums: real links and disks may be slower.
-    pub(crate) settings: &'r SimSettings,
-    pub(crate) live: LiveSettings,
+    pub settings: &'r SimSettings,
+    pub live: LiveSettings,
     /// Where the nodes of an installed system come from and return to; `None` if they end with the run.
-    pub(crate) slot: Option<&'r ClusterSlot>,
+    pub slot: Option<&'r ClusterSlot>,
 }
 
 impl<'r> LiveSpec<'r> {
     /// The part of a run that a world of processes needs. `world` only matters for Quorate's own nodes.
-    pub fn of(workload: &'r RunSpec, world: WorldKind) -> Self {
+    pub fn of(workload: &'r Workload, world: WorldKind) -> Self {
         Self {
             target: &workload.target,
             world,
@@ -235,7 +235,7 @@ impl Story {
 /// The threads on which the clients run.
 #[derive(Debug)]
 enum ClientThreads {
-    Own(Clients),
+    Own(ClientTasks),
     Runner(Box<Direct>),
 }
 
@@ -263,7 +263,6 @@ pub struct Live {
 
 impl Live {
     /// Starts a cluster and its clients.
-    #[doc(hidden)]
     pub fn launch(place: &RunPaths, spec: LiveSpec<'_>, seed: Seed) -> Result<Self, LiveError> {
         let disks = make_disks(&place.dir)?;
         let mask = spec.target.real().map(|real| real.spec.secrets.mask().clone());
@@ -340,7 +339,7 @@ impl World for Live {
         }
     }
 
-    fn apply(&mut self, change: &Change) -> bool {
+    fn apply(&mut self, change: &FaultAction) -> bool {
         let changed = self.hosts.apply(change).unwrap_or_else(|error| {
             self.failure.get_or_insert(error);
             false

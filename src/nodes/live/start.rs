@@ -11,7 +11,7 @@ use quorate_knowledge::databases::live::AnyClient;
 use quorate_knowledge::workloads::Target;
 use quorate_platform::leftovers::TempDir;
 
-use super::clients::{Clients, Timeouts};
+use super::clients::{ClientTasks, Timeouts};
 use super::connection::NodeClient;
 use super::direct::Direct;
 use super::existing::ExistingNodes;
@@ -124,7 +124,7 @@ impl Parts {
             Direct::start(clients.into_iter().collect(), |_| 0, None, max_wait.of_client(0), began)
                 .map(|direct| ClientThreads::Runner(Box::new(direct)))
         } else {
-            Clients::on_threads(threads, clients, namespace, max_wait, began, tell)
+            ClientTasks::on_threads(threads, clients, namespace, max_wait, began, tell)
                 .map(ClientThreads::Own)
         };
         let clients = clients.map_err(|error| LiveError::SetUp { what: "the clients", error })?;

@@ -5,7 +5,6 @@ use std::io::Write;
 use std::{array, mem};
 
 use quorate_checker::{Datum, Event, Process};
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::support::escape;
 
 use super::exact::Exact;
@@ -26,11 +25,6 @@ const COLUMNS: [&str; 13] = [
     "return_ns",
     "exact",
 ];
-
-/// Releases before 0.2.0 lack the last column.
-fn column_count() -> usize {
-    COLUMNS.len() - usize::from(before_0_2())
-}
 
 /// Why a history cannot be exported.
 #[derive(Debug, thiserror::Error)]
@@ -64,12 +58,12 @@ impl<W: Write> OperationsTable<W> {
     /// Writes the header.
     pub fn new(file: W) -> Result<Self, TableError> {
         let mut file = csv::Writer::from_writer(file);
-        file.write_record(&COLUMNS[..column_count()])?;
+        file.write_record(COLUMNS)?;
         Ok(Self {
             file,
             rows: Rows::default(),
             written: 0,
-            is_raw: before_0_2(),
+            is_raw: false,
             settled: VecDeque::new(),
         })
     }
@@ -138,7 +132,7 @@ impl<W: Write> OperationsTable<W> {
             shown(row.return_ns()),
             exact.cell(),
         ];
-        self.file.write_record(&cells[..column_count()])?;
+        self.file.write_record(&cells)?;
         self.written += 1;
         Ok(())
     }

@@ -39,7 +39,6 @@ const ROWS_MAX: usize = 1 << 16;
 
 /// Why a history cannot be exported as Parquet.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ParquetTableError {
     /// The file cannot be written.
     #[error("cannot write the table: {0}")]

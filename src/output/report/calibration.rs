@@ -1,7 +1,7 @@
 //! The result of a calibration as text and JSON.
 
 use quorate_harness::protocol::Mutant;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_runs::campaigns::calibrate::{DetectionRate, Power, false_alarms, survivors};
 use quorate_runs::judge::Headline;
 use serde_json::{Value as Json, json};
@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use super::text::{counted, entry, title, wrap};
 
 /// A calibration as plain text: the probability that a run of each workload catches each mutant.
-pub fn calibrated(workloads: &[RunSpec], all: &[DetectionRate], headline: &Headline) -> String {
+pub fn calibrated(workloads: &[Workload], all: &[DetectionRate], headline: &Headline) -> String {
     let mut out = wrap(&headline.to_string(), 0, 2);
     out.push('\n');
     for (workload_index, workload) in workloads.iter().enumerate() {

@@ -4,8 +4,8 @@ use quorate_harness::promise::Condition;
 use quorate_harness::support::escape;
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::{all_of, plural, some_of};
-use quorate_knowledge::workloads::{Expectation, RunSpec};
-use quorate_runs::answer::{Answer, Facts, NOT_TESTED, Rank};
+use quorate_knowledge::workloads::{Expectation, Workload};
+use quorate_runs::answer::{Facts, NOT_TESTED, Rank};
 use quorate_runs::campaigns::torture::live::{EpisodeCoverage, NearMisses, Scope};
 use quorate_runs::campaigns::torture::{
     CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped,
@@ -16,58 +16,23 @@ use serde_json::{Value as Json, json};
 
 use super::run::cluster;
 use super::text::{counted, subject};
-use crate::view::{Extent, TestCase, facts_text, markdown, suite, terminal};
 
 /// An answer names at most this many activities without an episode. It counts more, and `--details` names them.
 const ACTIVITIES_MAX: usize = 3;
 
-/// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
-pub fn campaign_text(
-    workloads: &[RunSpec],
-    tally: &Tally,
-    headline: &Headline,
-    missing: Option<&str>,
-) -> String {
-    let mut facts = campaign_facts(workloads, tally, headline, missing, None);
-    facts.append(groups_facts(workloads, tally, Rank::Decides));
-    terminal(&Answer::new(headline.clone(), facts), Extent::All)
-}
-
-/// The result of a campaign as Markdown.
-pub fn campaign_markdown(workloads: &[RunSpec], tally: &Tally, headline: &Headline) -> String {
-    let mut facts = campaign_facts(workloads, tally, headline, None, None);
-    let mut rows = vec![
-        ["workload", "finding", "runs", "first seed", "reproduce"].map(str::to_owned).to_vec(),
-    ];
-    for group in &tally.groups {
-        let sign = if group.is_failure { "✗ " } else { "" };
-        rows.push(vec![
-            workloads[group.workload_index].name.clone(),
-            format!("{sign}{}", tally.names_of(group).join(" or ")),
-            group.count.to_string(),
-            group.seed.to_string(),
-            group.file.as_deref().map(run_command).unwrap_or_default(),
-        ]);
-    }
-    if rows.len() > 1 {
-        facts.table(Rank::Decides, rows);
-    }
-    markdown(&Answer::new(headline.clone(), facts))
-}
-
 /// What the runs of a campaign were. `version` is that of the first workload's software.
 pub fn campaign_facts(
-    workloads: &[RunSpec],
+    workloads: &[Workload],
     tally: &Tally,
     headline: &Headline,
     missing: Option<&str>,
     version: Option<&str>,
 ) -> Facts {
     let mut facts = Facts::default();
-    let is_simulated = !workloads.iter().any(RunSpec::is_real);
+    let is_simulated = !workloads.iter().any(Workload::is_real);
     // A shard may have no runs of some.
-    let has_runs = |(index, _): &(usize, &RunSpec)| tally.trials == 0 || tally.runs_of(*index) > 0;
-    let tested: Vec<&RunSpec> =
+    let has_runs = |(index, _): &(usize, &Workload)| tally.trials == 0 || tally.runs_of(*index) > 0;
+    let tested: Vec<&Workload> =
         workloads.iter().enumerate().filter(has_runs).map(|(_, one)| one).collect();
     let names: Vec<&str> = tested.iter().map(|workload| workload.name.as_str()).collect();
     let place = if is_simulated { "simulated " } else { "" };
@@ -117,7 +82,7 @@ pub fn campaign_facts(
 }
 
 /// The runs that have found something, in groups, and how to reproduce each. `of_failures` is the rank of those that failed.
-pub fn groups_facts(workloads: &[RunSpec], tally: &Tally, of_failures: Rank) -> Facts {
+pub fn groups_facts(workloads: &[Workload], tally: &Tally, of_failures: Rank) -> Facts {
     let mut facts = Facts::default();
     for group in &tally.groups {
         let rank = of_failures.only_if(group.is_failure);
@@ -156,7 +121,7 @@ fn coverage(tally: &Tally) -> String {
     }
 }
 
-fn title(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
+fn title(workloads: &[Workload], tally: &Tally, group: &Group) -> String {
     let sign = if group.is_failure { "FAILED" } else { "found" };
     let Group { workload, workload_index, count, .. } = group;
     let finding = tally.names_of(group).join(" or ");
@@ -179,36 +144,11 @@ pub fn campaign_json(manifest: &CampaignManifest, tally: &Tally, headline: &Head
     let is_known = headline.mark != Mark::Inconclusive;
     result["as_expected"] = json!(is_known.then_some(headline.as_expected));
     result["plateau"] = json!({ "after": PLATEAU, "reached": tally.is_plateau() });
-    crate::report::earlier::json::campaign(result, manifest, tally)
-}
-
-/// The result of a campaign as JUnit XML, with a test case for each workload. `missing` says why the campaign is
-/// incomplete, if it is; no test case passes then.
-pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str>) -> String {
-    let cases = workloads.iter().enumerate().map(|(workload_index, workload)| {
-        let headline = tally.workload_headline(workloads, workload_index, missing);
-        let failures: Vec<String> = (tally.groups.iter())
-            .filter(|group| group.workload_index == workload_index && group.is_failure)
-            .map(|group| reproduction(workloads, tally, group))
-            .collect();
-        let mut facts = Facts::default();
-        facts.listing(Rank::Decides, &failures.join("\n"));
-        facts.caveats(headline.mark, &workload.caveats());
-        TestCase::of(&Answer::new(headline, facts), ("torture", &workload.name), 0.0)
-    });
-    suite("torture", &cases.collect::<Vec<_>>())
-}
-
-fn reproduction(workloads: &[RunSpec], tally: &Tally, group: &Group) -> String {
-    let again = match &group.file {
-        Some(file) => run_command(file),
-        None => format!("seed {}", group.seed),
-    };
-    format!("{}\nreproduce: {again}\n", title(workloads, tally, group))
+    result
 }
 
 /// The system of a campaign, and what its runs have tested.
-pub fn scope_facts(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> Facts {
+pub fn scope_facts(workload: &Workload, version: Option<&str>, scope: &Scope) -> Facts {
     let mut facts = Facts::default();
     if let Some(real) = workload.real().filter(|_| workload.own_server().is_none()) {
         facts = super::tested::facts(&Tested::of(real).with_version(version.unwrap_or_default()));
@@ -290,11 +230,6 @@ pub fn episodes_facts(all: &[EpisodeCoverage]) -> Facts {
         facts.entry(Rank::Background, "episodes", &begun.join(", "));
     }
     facts
-}
-
-/// The nearest misses of a campaign as an entry of its text; empty if there were none.
-pub fn near_misses_text(misses: NearMisses) -> String {
-    facts_text(&near_misses_facts(misses))
 }
 
 pub fn near_misses_facts(misses: NearMisses) -> Facts {

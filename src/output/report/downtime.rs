@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::SECOND;
 use quorate_harness::support::wording::counted;
 use quorate_runs::answer::{Facts, Rank};
@@ -18,14 +17,14 @@ pub(super) fn facts(costs: &[FaultCost], lost_writes: u64) -> Facts {
         return facts;
     }
     let mut shown: Vec<&FaultCost> = costs.iter().collect();
-    shown.stable_sort_by_key(|cost| {
+    shown.sort_by_key(|cost| {
         Reverse((
             cost.lost_writes,
             cost.writes.map(Outage::length).max(cost.reads.map(Outage::length)),
         ))
     });
     shown.truncate(ROWS_MAX);
-    shown.stable_sort_by_key(|cost| cost.from_ns);
+    shown.sort_by_key(|cost| cost.from_ns);
     let head = ["at", "writes down", "reads down", "lost writes", "fault"].map(str::to_owned);
     let row = |cost: &&FaultCost| {
         let [writes, reads] = [cost.writes, cost.reads]

@@ -1,6 +1,7 @@
 //! The colours of faults.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use quorate_runs::trace::FaultSpan;
 
 use super::chart::{Colour, places};
@@ -11,7 +12,7 @@ pub(super) fn kinds(faults: &[FaultSpan]) -> Vec<(&str, Colour)> {
     // The space-time diagram has the same colours, in `picture.css`.
     let usual = ["partition", "crash", "pause", "slow-links", "skew-clocks"];
     let colours = [Fault, Rose, Olive, Lime, Green, Purple];
-    let mut seen = SortedSet::new();
+    let mut seen = BTreeSet::new();
     let names = faults.iter().map(|span| span.kind.as_str());
     let names: Vec<&str> = names.filter(|name| seen.insert(*name)).collect();
     let places = places(&names, &usual, colours.len());

@@ -10,7 +10,6 @@ mod data_centres;
 mod deployment;
 mod diagram;
 mod downtime;
-pub mod earlier;
 mod faults;
 mod frame;
 mod html;
@@ -38,8 +37,7 @@ pub use crate::view::layout::{
 };
 pub use calibration::{calibrated, calibrated_json, detection_power};
 pub use campaign::{
-    campaign_facts, campaign_json, campaign_junit, campaign_markdown, campaign_text,
-    episodes_facts, groups_facts, near_misses_facts, near_misses_text, scope_facts,
+    campaign_facts, campaign_json, episodes_facts, groups_facts, near_misses_facts, scope_facts,
 };
 pub use compare::{ComparisonReport, HDR_HEADER, PageHead, hdr_lines};
 pub use context::{Contexts, last_faults};
@@ -74,9 +72,7 @@ pub use run_gaps::gaps_of_run;
 pub use runs::{ListedRun, href, runs_junit, runs_page};
 pub use spacetime::{Diagram, behind, first_story, script_picture};
 pub use staleness::staleness;
-pub use text::{
-    counted, explanation, hierarchy, isolation, not_linearizable_either, other_violations, title,
-};
+pub use text::{counted, explanation, hierarchy, isolation, other_violations, title};
 
 use required::required;
 

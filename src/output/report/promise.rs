@@ -3,7 +3,7 @@
 use quorate_harness::promise::{Condition, Promise, keeps_acknowledged};
 use quorate_harness::quorum::Explanation;
 use quorate_knowledge::workloads::name::configuration;
-use quorate_knowledge::workloads::{Remedy, RunSpec};
+use quorate_knowledge::workloads::{Remedy, Workload};
 use serde_json::{Value, json};
 
 use super::data_centres::{data_centres_json, guaranteed};
@@ -11,7 +11,7 @@ use super::quorum::explained_json;
 use super::text::{entry, guarantee};
 
 /// The guarantee as plain text: its reason, its source, how to strengthen it, and caveats (`remarks`).
-pub fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&str]) -> String {
+pub fn guarantee_text(workload: &Workload, promise: &Promise, remarks: &[&str]) -> String {
     let mut out = match &workload.like {
         Some(_) => workload.name.clone(),
         None if workload.is_real() => workload.name.clone(),
@@ -51,7 +51,7 @@ pub fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&str]) -
 }
 
 /// How many failures reads and writes tolerate, for systems that are not described by quorums; else empty.
-pub fn survival(workload: &RunSpec) -> String {
+pub fn survival(workload: &Workload) -> String {
     let Some(survived) = workload.survived() else { return String::new() };
     let row = |name: &str, reads: &str, writes: &str| format!("{name:27}{reads:24}{writes}\n");
     let (reads, writes) = (survived.reads.to_string(), survived.writes.to_string());
@@ -70,7 +70,7 @@ pub(super) fn remedy_json(remedy: &Remedy) -> Value {
 
 /// The guarantee as JSON, with the analysis of `quorums` if there are any.
 pub fn guarantee_json(
-    workload: &RunSpec,
+    workload: &Workload,
     promise: &Promise,
     remarks: &[&str],
     quorums: Option<&Explanation<'_>>,

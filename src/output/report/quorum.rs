@@ -228,7 +228,7 @@ pub fn explained_json(explanation: &Explanation<'_>) -> Value {
     let system = &explanation.subject.system;
     let names = &system.names;
     let warnings = warnings(explanation);
-    crate::report::earlier::json::explanation(json!({
+    json!({
         "nodes": names.iter().collect::<Vec<_>>(),
         "r": system.as_thresholds().map(|(r, _)| r),
         "w": system.as_thresholds().map(|(_, w)| w),
@@ -248,7 +248,7 @@ pub fn explained_json(explanation: &Explanation<'_>) -> Value {
             "name": warning.name,
             "text": warning.text,
         })).collect::<Vec<_>>(),
-    }))
+    })
 }
 
 fn set_json(set: NodeSet, names: &Names) -> Value {

@@ -111,7 +111,7 @@ impl RecommendationReport<'_> {
     }
 
     fn standings(&self, background: &Background) -> Vec<Standing> {
-        self.contest(background.zone.as_deref()).standings(self.comparison)
+        self.contest(background.zone.as_deref()).standings(self.results)
     }
 
     /// The candidates in the table: the first few, and the safest. Of those that only noise tells apart, it has the first.
@@ -230,9 +230,9 @@ impl RecommendationReport<'_> {
             }
         }
         facts.entries(Rank::Weakens, "note", &background.notes);
-        let situations: Vec<&str> =
-            self.plan.conditions.iter().map(|condition| condition.about()).collect();
-        let rounds = counted(self.comparison.rounds.into(), "round");
+        let situations: Vec<String> =
+            self.plan.scenarios.iter().map(|scenario| scenario.about(None)).collect();
+        let rounds = counted(self.results.rounds.into(), "round");
         let evidence = format!(
             "Each setting was simulated for {rounds} under these conditions: {}",
             situations.join("; ")
@@ -417,7 +417,7 @@ impl RecommendationReport<'_> {
             },
             "assumptions": background.assumptions,
             "notes": background.notes,
-            "rounds": self.comparison.rounds,
+            "rounds": self.results.rounds,
             "others": self.others,
             "settings": self.ranked.iter().map(candidate).collect::<Vec<_>>(),
         })

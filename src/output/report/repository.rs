@@ -1,9 +1,9 @@
 //! The findings in a repository, as text, Markdown, JSON, annotations of GitHub, and SARIF.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use quorate_harness::support::escape;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::wording::{abridged, counted};
 use quorate_knowledge::explain::{Examined, Finding, Level, Report, State};
 use quorate_knowledge::manifests::Skip;
@@ -207,7 +207,7 @@ impl Linted<'_> {
             }
             result
         };
-        let rules: SortedSet<&str> = findings().map(|finding| finding.rule).collect();
+        let rules: BTreeSet<&str> = findings().map(|finding| finding.rule).collect();
         let rules: Vec<Value> = rules.into_iter().map(|rule| json!({ "id": rule })).collect();
         let driver =
             json!({ "name": "Quorate", "version": env!("CARGO_PKG_VERSION"), "rules": rules });

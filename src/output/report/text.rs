@@ -1,15 +1,15 @@
 //! Parts of results as plain text, wrapped to the width of the terminal.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use quorate_checker::{Anomaly, Decision, Explanation, Isolation, Verdict};
+use quorate_checker::{Decision, Explanation, Isolation, Verdict};
 use quorate_harness::promise::Condition;
 use quorate_harness::promise::Promise;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::capitalised;
 use quorate_knowledge::databases::live::Existing;
 use quorate_knowledge::workloads::name::configuration;
-use quorate_knowledge::workloads::{NamedAnomaly, RunSpec, Target};
+use quorate_knowledge::workloads::{NamedAnomaly, Target, Workload};
 use quorate_runs::judge::Hierarchy;
 
 pub(super) use crate::view::layout::{entry, wrap};
@@ -24,14 +24,14 @@ pub(super) fn guarantee(promise: &Promise) -> String {
 }
 
 /// The name of a workload, followed by the system under test unless the name already says it.
-pub fn title(workload: &RunSpec) -> String {
+pub fn title(workload: &Workload) -> String {
     if workload.is_named_after_cluster() {
         return workload.name.clone();
     }
     format!("{}: {}", workload.name, subject(workload))
 }
 
-pub(super) fn subject(workload: &RunSpec) -> String {
+pub(super) fn subject(workload: &Workload) -> String {
     match &workload.target {
         Target::Simulated => configuration(&workload.config),
         Target::Program(program) => format!("{program} with N = {}", workload.config.n),
@@ -111,12 +111,6 @@ pub fn explanation(explanation: &Explanation) -> String {
     out
 }
 
-/// Lists further keys that are not linearizable, without their counterexamples.
-pub fn not_linearizable_either(others: &[(String, Anomaly)]) -> String {
-    let others: Vec<_> = others.iter().map(|(key, class)| (key.clone(), (*class).into())).collect();
-    other_violations(&others)
-}
-
 /// The same, with zombie reads by their own name.
 pub fn other_violations(others: &[(String, NamedAnomaly)]) -> String {
     const LISTED_MAX: usize = 10;
@@ -129,7 +123,7 @@ pub fn other_violations(others: &[(String, NamedAnomaly)]) -> String {
         let _ = writeln!(out, "  key {key}: {anomaly}");
     }
     if !rest.is_empty() {
-        let mut counts: SortedMap<NamedAnomaly, u64> = SortedMap::new();
+        let mut counts: BTreeMap<NamedAnomaly, u64> = BTreeMap::new();
         for (_, anomaly) in rest {
             let anomaly = if anomaly.is_zombie_read { NamedAnomaly::ZOMBIE_READ } else { *anomaly };
             *counts.entry(anomaly).or_default() += 1;

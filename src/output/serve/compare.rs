@@ -1,9 +1,8 @@
 //! The comparison of two runs: different settings, verdicts, figures and plots.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_runs::judge::Outcomes;
 use quorate_runs::timing::Quantiles;
@@ -62,7 +61,7 @@ fn head(both: [&Entry; 2]) -> Markup {
 fn differences(left: &Entry, right: &Entry) -> Markup {
     let [a, b] = [left, right].map(settings);
     let names: Vec<&String> =
-        a.keys().chain(b.keys()).collect::<SortedSet<_>>().into_iter().collect();
+        a.keys().chain(b.keys()).collect::<BTreeSet<_>>().into_iter().collect();
     let differing: Vec<&&String> =
         names.iter().filter(|name| a.get(**name) != b.get(**name)).collect();
     let alike = names.len() - differing.len();

@@ -1,12 +1,12 @@
 //! Follows histories while they are written: the number of operations, the active faults, and the verdict so far.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
 use quorate_checker::{
     Event, EventKind, Format, Process, Reader, RegisterOptions, Stream, Verdict,
 };
-use quorate_harness::support::sorted::SortedMap;
 
 use crate::report::Faults;
 
@@ -17,7 +17,7 @@ const FOLLOWED_MAX: usize = 16;
 
 /// The followed runs by name.
 #[derive(Default)]
-pub(super) struct Followers(SortedMap<String, Follower>);
+pub(super) struct Followers(BTreeMap<String, Follower>);
 
 impl std::fmt::Debug for Followers {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use quorate_checker::Verdict;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_knowledge::workloads::{File as WorkloadFile, RunSpec};
+use quorate_knowledge::workloads::{File as WorkloadFile, Workload};
 use quorate_runs::judge::Mark;
 use quorate_runs::store::{RunDir, RunInfo, Status};
 
@@ -31,7 +30,7 @@ pub(super) struct Entry {
     pub(super) state: RunState,
     /// The contents of `run.json`.
     pub(super) info: Option<RunInfo>,
-    pub(super) workload: Option<RunSpec>,
+    pub(super) workload: Option<Workload>,
     /// The name of the workload.
     pub(super) title: String,
     /// A short description of the cluster.
@@ -108,7 +107,7 @@ impl RunIndex {
             .flatten()
             .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
             .collect();
-        names.stable_sort_by(|a, b| b.cmp(a));
+        names.sort_by(|a, b| b.cmp(a));
         names
     }
 
@@ -161,10 +160,10 @@ impl RunIndex {
         }
     }
 
-    fn workload(&self, name: &str) -> Option<RunSpec> {
+    fn workload(&self, name: &str) -> Option<Workload> {
         let path = self.plain_file(&[name, "workload.toml"])?;
         let text = fs::read_to_string(&path).ok()?;
-        WorkloadFile::parse(&path, &text).ok()?.to_simulated_spec().ok()
+        WorkloadFile::parse(&path, &text).ok()?.resolve().ok()
     }
 
     /// Opens a file of a run by its path relative to the run directory.
@@ -177,7 +176,7 @@ impl RunIndex {
     pub(super) fn files(&self, run: &str) -> Vec<(String, u64)> {
         let mut files = Vec::new();
         self.walk(run, "", 0, &mut files);
-        files.stable_sort();
+        files.sort();
         files
     }
 
@@ -223,7 +222,7 @@ impl Entry {
 }
 
 /// The cluster of a workload. That of a database is not named after the protocol that models it.
-fn cluster_of(workload: &RunSpec) -> String {
+fn cluster_of(workload: &Workload) -> String {
     if workload.is_real() {
         let title = title(workload);
         title.strip_prefix(&format!("{}: ", workload.name)).unwrap_or(&title).to_owned()

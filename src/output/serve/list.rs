@@ -1,9 +1,10 @@
 //! The list of runs, with filters.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::index::Entry;
 use super::page::{Page, badge, headline, legend};
@@ -92,7 +93,7 @@ fn row(entry: &Entry) -> Markup {
     let events = info.filter(|info| info.events > 0).map(|info| info.events.to_string());
     let took = entry.result().map(|result| result.duration_ns).filter(|took| *took > 0);
     let is_repeated = entry.configuration == entry.title
-        || entry.workload.as_ref().is_some_and(RunSpec::is_named_after_cluster);
+        || entry.workload.as_ref().is_some_and(Workload::is_named_after_cluster);
     let faults = entry.workload.as_ref().map_or(String::new(), |workload| {
         let names: Vec<&str> = workload.nemesis.iter().map(|fault| fault.kind.name).collect();
         match (&workload.script, &names[..]) {
@@ -136,7 +137,7 @@ fn filter_form(entries: &[Entry], filters: &Filters) -> Markup {
     }
 }
 
-fn choice(name: &str, counts: &SortedMap<&str, usize>, chosen: &str) -> Markup {
+fn choice(name: &str, counts: &BTreeMap<&str, usize>, chosen: &str) -> Markup {
     html! {
         label { (name) " "
             select name=(name) {

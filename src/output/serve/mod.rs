@@ -16,6 +16,7 @@ mod live;
 mod page;
 mod run_page;
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -31,7 +32,6 @@ use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use hyper_util::server::graceful::GracefulShutdown;
 use percent_encoding::percent_decode_str;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_runs::campaigns::nightly::{FINDINGS, Trend, has_nights};
 use tokio::net::TcpListener;
 
@@ -258,8 +258,8 @@ fn address_of(run: &str) -> String {
 }
 
 /// The number of occurrences of each name.
-fn counted_by<'a>(names: impl Iterator<Item = &'a str>) -> SortedMap<&'a str, usize> {
-    let mut counts = SortedMap::new();
+fn counted_by<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, usize> {
+    let mut counts = BTreeMap::new();
     for name in names {
         *counts.entry(name).or_default() += 1;
     }

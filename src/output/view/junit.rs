@@ -1,7 +1,6 @@
 //! Answers as JUnit XML. <https://github.com/testmoapp/junitxml>
 
 use maud::{Markup, PreEscaped, html};
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::support::escape;
 use quorate_runs::answer::Answer;
 use quorate_runs::support::fit::fit;
@@ -50,9 +49,9 @@ impl TestCase {
 
     fn new((class, name): Name<'_>, seconds: f64, exit_code: Option<u8>, result: &Markup) -> Self {
         // CI servers keep the history of a test by its class and its name.
-        let class = (!before_0_2()).then(|| format!("quorate.{}", fit(class)));
+        let class = format!("quorate.{}", fit(class));
         let markup = html! {
-            testcase name=(fit(name)) classname=[class] time=(format!("{seconds:.3}")) { (result) }
+            testcase name=(fit(name)) classname=(class) time=(format!("{seconds:.3}")) { (result) }
         };
         Self { exit_code, seconds, markup }
     }

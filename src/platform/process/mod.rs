@@ -150,7 +150,6 @@ impl Process {
         }
     }
 
-    #[doc(hidden)]
     pub fn is_paused(&self) -> bool {
         self.is_paused
     }
@@ -177,7 +176,6 @@ impl Process {
     }
 
     /// Sends a signal to the first process of the PID namespace in which the program runs.
-    #[doc(hidden)]
     pub fn signal_init(&mut self, signal: Signal) {
         if self.ended().is_none() {
             table::signal_init_below(self.id(), signal);
@@ -190,20 +188,17 @@ impl Process {
     }
 
     /// Whether it has lately written this text to its log. What earlier processes wrote there does not count.
-    #[doc(hidden)]
     pub fn has_logged(&self, text: &str) -> bool {
         last_bytes(&self.log, self.log_start, LAST_BYTES).is_ok_and(|own| own.contains(text))
     }
 
     /// Why it has crashed, as far as its log or its exit status tells.
-    #[doc(hidden)]
     pub fn crash(&self, status: &str) -> Option<Crash> {
         let log = last_bytes(&self.log, self.log_start, CRASH_BYTES).unwrap_or_default();
         Crash::of(&self.mask.text(&log), status)
     }
 
     /// How much memory it held, as a clause, if its supervisor has stopped it for that.
-    #[doc(hidden)]
     pub fn memory_at_stop(&self) -> Option<String> {
         let log = last_bytes(&self.log, self.log_start, LAST_BYTES).ok()?;
         log.lines().find_map(|line| line.strip_prefix(out_of_memory::LOGGED)).map(str::to_owned)

@@ -2,7 +2,6 @@
 
 pub mod calibrate;
 pub mod compare;
-pub mod earlier;
 pub mod guided;
 pub mod nightly;
 pub mod prove;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Cancel};
 use quorate_harness::scheduler::{Script, ScriptLine};
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{NamedAnomaly, Workload};
 
 use crate::judge::anomalies_of;
 use crate::run::simulate;
 
 /// Removes single steps as long as the script still shows the anomaly, or until `go_on` returns false.
 pub(super) fn shorten(
-    workload: &RunSpec,
+    workload: &Workload,
     mut lines: Vec<ScriptLine>,
     anomaly: NamedAnomaly,
     go_on: &mut dyn FnMut() -> bool,
@@ -35,13 +35,13 @@ pub(super) fn shorten(
     }
 }
 
-pub(super) fn scripted(workload: &RunSpec, lines: &[ScriptLine]) -> RunSpec {
+pub(super) fn scripted(workload: &Workload, lines: &[ScriptLine]) -> Workload {
     let script = Script::of_lines(lines.iter().cloned(), &workload.node_names);
-    RunSpec { script: Some(script), ..workload.clone() }
+    Workload { script: Some(script), ..workload.clone() }
 }
 
 /// Whether the workload's script is valid and shows this anomaly.
-pub(super) fn shows(workload: &RunSpec, anomaly: NamedAnomaly) -> bool {
+pub(super) fn shows(workload: &Workload, anomaly: NamedAnomaly) -> bool {
     let config = Arc::new(workload.config.clone());
     if workload.script.as_ref().is_none_or(|script| script.perform(&config).is_err()) {
         return false;

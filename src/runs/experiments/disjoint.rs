@@ -3,10 +3,10 @@
 //! An operation may need more nodes than its own quorum, since a write may first ask R replicas, and a read may write back to W.
 //! The fault must then change between its two phases. So the attempts try one moment after the other.
 
-use quorate_harness::nemesis::{Change, FaultKind, FaultSchedule};
+use quorate_harness::nemesis::{FaultAction, FaultKind, FaultSchedule};
 use quorate_harness::protocol::{NodeId, Object};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::{Expectation, Experiments, RunSpec};
+use quorate_knowledge::workloads::{Expectation, Experiments, Workload};
 
 use super::driver::{Driver, Stop};
 use super::{Reply, Request};
@@ -17,19 +17,19 @@ const MOMENTS: u64 = 23;
 const STRIDE: u64 = 11;
 
 /// The fault of a workload that keeps a write from replicas best. A paused node gets its messages when it resumes.
-fn separator(workload: &RunSpec) -> Option<&FaultSchedule> {
+fn separator(workload: &Workload) -> Option<&FaultSchedule> {
     let kinds = [&FaultKind::PARTITION, &FaultKind::CRASH, &FaultKind::SLOW_LINKS];
     kinds.into_iter().find_map(|kind| workload.nemesis.iter().find(|fault| fault.kind == kind))
 }
 
 /// R and W, if they need not overlap.
-fn sizes(workload: &RunSpec) -> Option<[usize; 2]> {
+fn sizes(workload: &Workload) -> Option<[usize; 2]> {
     let [n, r, w] = workload.config.quorum_sizes()?;
     (r + w <= n).then_some([r, w].map(usize::from))
 }
 
 /// The same run, which then goes on to build two disjoint quorums; `None` if it cannot, or looks for something else.
-pub fn with_disjoint_quorums(workload: &RunSpec) -> Option<RunSpec> {
+pub fn with_disjoint_quorums(workload: &Workload) -> Option<Workload> {
     use quorate_checker::Anomaly::StaleRead;
     let is_sought = matches!(
         workload.expect,
@@ -53,7 +53,7 @@ pub fn with_disjoint_quorums(workload: &RunSpec) -> Option<RunSpec> {
 }
 
 /// Returns whether a read has missed a write.
-pub(super) fn build(driver: &mut Driver<'_>, workload: &RunSpec) -> Result<bool, Stop> {
+pub(super) fn build(driver: &mut Driver<'_>, workload: &Workload) -> Result<bool, Stop> {
     let Some(([r, w], fault)) = sizes(workload).zip(separator(workload)) else { return Ok(false) };
     let (writers, larger) = (driver.nodes.clone(), r.max(w));
     let readers: Vec<NodeId> = writers.iter().rev().copied().collect();
@@ -124,9 +124,9 @@ fn leave_only(
     driver.end_faults()?;
     let change = if *fault.kind == FaultKind::CRASH {
         let others = driver.nodes.iter().copied().filter(|node| !nodes.contains(node));
-        Change::Kill { nodes: others.collect(), lose_unsynced: fault.value != 0 }
+        FaultAction::Kill { nodes: others.collect(), lose_unsynced: fault.value != 0 }
     } else {
-        Change::SlowLinks {
+        FaultAction::SlowLinks {
             links: Vec::from_iter(driver.links_outside(nodes)),
             factor: fault.value as u32,
         }

@@ -1,10 +1,9 @@
 //! Sends the operations of a probe, and waits for their replies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_harness::client::Action;
 use quorate_harness::protocol::{Key, NodeId, Value};
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_knowledge::databases::live::RealCluster;
 
@@ -28,7 +27,7 @@ pub(super) enum Stop {
 }
 
 /// The last reply for each of some keys.
-pub(super) type ByKey = SortedMap<Key, Reply>;
+pub(super) type ByKey = BTreeMap<Key, Reply>;
 
 pub(super) struct Driver<'p> {
     pub(super) plan: &'p Plan,
@@ -97,7 +96,7 @@ impl<'p> Driver<'p> {
     }
 
     pub(super) fn names(&self, nodes: &[NodeId]) -> Vec<String> {
-        SortedSet::from_iter(nodes).into_iter().map(|node| self.name(*node).to_owned()).collect()
+        BTreeSet::from_iter(nodes).into_iter().map(|node| self.name(*node).to_owned()).collect()
     }
 
     /// A clause about the first read that returned what no client has written to its key.
@@ -128,7 +127,7 @@ impl<'p> Driver<'p> {
         self.settle()?;
         let (begun, before) = (self.now(), self.writers.len().max(1));
         let limit = self.plan.recovery_time();
-        let mut writers = SortedSet::new();
+        let mut writers = BTreeSet::new();
         while writers.len() < before {
             if self.now() - begun > limit {
                 let silent: Vec<NodeId> =

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::nemesis::{Change, Fault, FaultKind, Link};
+use quorate_harness::nemesis::{Fault, FaultAction, FaultKind, Link};
 use quorate_harness::protocol::NodeId;
 
 use super::driver::{Driver, Stop};
@@ -18,8 +18,9 @@ pub(super) struct Faults {
 }
 
 fn partition(links: &BTreeSet<Link>) -> Option<Fault> {
-    (!links.is_empty())
-        .then(|| Fault::of(&FaultKind::PARTITION, Change::Cut(links.iter().copied().collect())))
+    (!links.is_empty()).then(|| {
+        Fault::of(&FaultKind::PARTITION, FaultAction::Cut(links.iter().copied().collect()))
+    })
 }
 
 impl Driver<'_> {
@@ -38,18 +39,18 @@ impl Driver<'_> {
     pub(super) fn cut_only(&mut self, cuts: BTreeSet<Link>) -> Result<(), Stop> {
         let (added, removed) = (&cuts - &self.faults.cuts, &self.faults.cuts - &cuts);
         if !added.is_empty() {
-            self.repartition(&cuts | &removed, &Change::Cut(Vec::from_iter(added)))?;
+            self.repartition(&cuts | &removed, &FaultAction::Cut(Vec::from_iter(added)))?;
             self.await_changes()?;
             self.faults.do_partitions_work |= self.operator.is_last_change_confirmed();
         }
         if !removed.is_empty() {
-            self.repartition(cuts, &Change::Heal(Vec::from_iter(removed)))?;
+            self.repartition(cuts, &FaultAction::Heal(Vec::from_iter(removed)))?;
             self.await_changes()?;
         }
         Ok(())
     }
 
-    fn repartition(&mut self, cuts: BTreeSet<Link>, difference: &Change) -> Result<(), Stop> {
+    fn repartition(&mut self, cuts: BTreeSet<Link>, difference: &FaultAction) -> Result<(), Stop> {
         let (end, next) =
             (partition(&self.faults.cuts).and_then(|old| old.undo()), partition(&cuts));
         self.faults.cuts = cuts;
@@ -60,7 +61,11 @@ impl Driver<'_> {
     }
 
     /// Injects a fault, which lasts until [`Self::end_faults`].
-    pub(super) fn inject(&mut self, kind: &'static FaultKind, change: Change) -> Result<(), Stop> {
+    pub(super) fn inject(
+        &mut self,
+        kind: &'static FaultKind,
+        change: FaultAction,
+    ) -> Result<(), Stop> {
         let fault = Fault::of(kind, change);
         self.faults.ends.extend(fault.undo());
         self.apply(&fault)?;

@@ -25,8 +25,7 @@ pub(crate) use self::plan::{LONGER_FAULTS, strict_quorums};
 pub use disjoint::with_disjoint_quorums;
 
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_knowledge::workloads::{Experiments, RunSpec};
+use quorate_knowledge::workloads::{Experiments, Workload};
 
 use self::driver::{Driver, Stop};
 use crate::error::RunError;
@@ -71,7 +70,7 @@ impl Remarks {
 
 /// Carries out the experiments of a run, and ends their faults.
 pub(crate) fn in_run(
-    workload: &RunSpec,
+    workload: &Workload,
     experiments: Experiments,
     operator: &mut dyn Operator,
 ) -> Result<Remarks, RunError> {
@@ -122,10 +121,10 @@ pub(crate) fn measure_all(plan: &Plan, operator: &mut dyn Operator, watch: Watch
 
 fn series(driver: &mut Driver<'_>, probed: &mut Probed) -> Result<(), Stop> {
     let mut experiments = driver.plan.experiments();
-    experiments.stable_sort_by_key(|experiment| experiment.turn());
+    experiments.sort_by_key(|experiment| experiment.turn());
     // Without pauses, only kills can measure the sizes that the others need.
     if !driver.plan.can_pause {
-        experiments.stable_sort_by_key(|experiment| !experiment.counts_replicas());
+        experiments.sort_by_key(|experiment| !experiment.counts_replicas());
     }
     for experiment in experiments {
         if let Some(absence) = experiment.absence() {

@@ -2,7 +2,7 @@
 
 use quorate_checker::EventKind;
 use quorate_harness::client::Action;
-use quorate_harness::nemesis::{Change, Fault};
+use quorate_harness::nemesis::{Fault, FaultAction};
 use quorate_harness::protocol::{Key, NodeId, NodeSet, Value};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::servers::Servers;
@@ -51,7 +51,7 @@ pub(crate) trait Operator {
     /// Begins or ends a fault. False if that changed nothing.
     fn apply(&mut self, fault: &Fault) -> Result<bool, RunError>;
     /// Ends one fault and begins another, with one change that leads from the first to the second.
-    fn replace(&mut self, end: &Fault, next: &Fault, change: &Change) -> Result<(), RunError>;
+    fn replace(&mut self, end: &Fault, next: &Fault, change: &FaultAction) -> Result<(), RunError>;
 }
 
 impl Request {

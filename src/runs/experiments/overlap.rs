@@ -1,7 +1,7 @@
 //! The experiments that write through one smallest set of nodes, and read through another.
 
 use quorate_harness::client::Action;
-use quorate_harness::nemesis::{Change, FaultKind};
+use quorate_harness::nemesis::{FaultAction, FaultKind};
 use quorate_harness::protocol::{Key, NodeId};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_knowledge::databases::live::RealCluster;
@@ -294,7 +294,7 @@ fn try_write_back(driver: &mut Driver<'_>, was_late: &mut bool) -> Observed {
 /// Returns how much longer than planned they have waited.
 fn cut_after_first_round(driver: &mut Driver<'_>, writes: Vec<Request>) -> Result<Nanos, Stop> {
     let (lone, others) = (driver.nodes[0], driver.nodes[1..].to_vec());
-    driver.inject(&FaultKind::PAUSE, Change::Pause(others.clone()))?;
+    driver.inject(&FaultKind::PAUSE, FaultAction::Pause(others.clone()))?;
     let planned = driver.now() + driver.plan.settling / 4;
     driver.send(writes)?;
     driver.sleep(driver.plan.settling / 4)?;

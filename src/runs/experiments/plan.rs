@@ -6,13 +6,12 @@ use quorate_harness::nemesis::{Directions, FaultKind, FaultSchedule, Targets};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Protocol;
 use quorate_harness::runbook::Runbook;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use quorate_harness::support::wording::or_list;
 use quorate_knowledge::databases::live::RealCluster;
 use quorate_knowledge::databases::settings::DatabaseConfig;
 use quorate_knowledge::explain::Options;
-use quorate_knowledge::workloads::{DurabilityPromise, Expectation, Experiments, RunSpec, Target};
+use quorate_knowledge::workloads::{DurabilityPromise, Expectation, Experiments, Target, Workload};
 use quorate_nodes::live::{LONG_TIMEOUT, can_skew_clocks, missing_for_own_disks};
 
 use super::catalogue::Experiment;
@@ -38,7 +37,7 @@ const RETRIES_PER_EXPERIMENT_MAX: u64 = 25;
 #[derive(Debug, Clone)]
 pub struct Plan {
     /// The cluster, prepared for the faults of the experiments.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// For how long a refused operation is repeated, so that failure detectors and elections have their time.
     pub(super) retry_time: Nanos,
     /// The time in which a signal or a message arrives.
@@ -49,7 +48,7 @@ pub struct Plan {
     /// Whether it is a part of a run, which has only one cluster.
     pub(super) is_in_run: bool,
     /// The cluster without any fault.
-    cluster: RunSpec,
+    cluster: Workload,
     sizes: [QuorumSize; 2],
     /// Its experiments. Those that it cannot have are skipped already.
     properties: Vec<Property>,
@@ -61,7 +60,7 @@ impl Plan {
     /// Plans a probe of the cluster of a workload. Its clients wait for `timeout`, if that is given. If it `keeps_faults`, it only uses the kinds that
     /// the nemesis has.
     pub fn new(
-        workload: &RunSpec,
+        workload: &Workload,
         timeout: Option<Nanos>,
         keeps_faults: bool,
     ) -> Result<Self, String> {
@@ -70,7 +69,7 @@ impl Plan {
 
     /// The same with only these experiments, if there are any.
     pub fn with_experiments(
-        workload: &RunSpec,
+        workload: &Workload,
         timeout: Option<Nanos>,
         keeps_faults: bool,
         chosen: &[Experiment],
@@ -116,7 +115,7 @@ impl Plan {
     }
 
     /// The experiments that the faults and the operations of a run allow, or the one that it names.
-    pub(crate) fn in_run(workload: &RunSpec) -> Self {
+    pub(crate) fn in_run(workload: &Workload) -> Self {
         let chosen = match workload.lifecycle.experiments {
             Some(Experiments::Only(name)) => Experiment::named(name),
             _ => None,
@@ -125,7 +124,7 @@ impl Plan {
     }
 
     fn of(
-        given: &RunSpec,
+        given: &Workload,
         timeout: Nanos,
         allowed: Option<&[FaultSchedule]>,
         is_in_run: bool,
@@ -198,7 +197,7 @@ impl Plan {
     }
 
     /// The cluster with the faults and the operations of some experiments.
-    fn prepared_for(&self, experiments: &[Experiment]) -> RunSpec {
+    fn prepared_for(&self, experiments: &[Experiment]) -> Workload {
         let mut workload = self.cluster.clone();
         for experiment in experiments {
             experiment.add_to(&mut workload);
@@ -218,7 +217,7 @@ impl Plan {
         let planned =
             self.properties.iter().filter(|own| own.observation == Observation::NotReached);
         let mut all: Vec<Experiment> = planned.map(|property| property.experiment).collect();
-        all.stable_sort();
+        all.sort();
         all
     }
 
@@ -369,7 +368,7 @@ impl Plan {
 }
 
 /// The same cluster, with plain reads and writes by all clients, and without faults.
-fn without_load(workload: &RunSpec) -> RunSpec {
+fn without_load(workload: &Workload) -> Workload {
     let mut workload = workload.clone();
     (workload.script, workload.lifecycle.runbook) = (None, None);
     workload.nemesis.clear();
@@ -380,13 +379,13 @@ fn without_load(workload: &RunSpec) -> RunSpec {
     workload
 }
 
-fn settings_of(workload: &RunSpec) -> Option<DatabaseConfig> {
+fn settings_of(workload: &Workload) -> Option<DatabaseConfig> {
     let deployment = Options::of_run(workload)?.deployment().ok()?;
     deployment.config(deployment.datasets.first()?).ok()
 }
 
 /// R and W of a store with strict quorums: no operation may succeed with fewer replicas.
-pub(crate) fn strict_quorums(workload: &RunSpec) -> Option<[usize; 2]> {
+pub(crate) fn strict_quorums(workload: &Workload) -> Option<[usize; 2]> {
     let [reads, writes] = declared_sizes(workload, &settings_of(workload)?)?;
     Some([reads.declared?, writes.declared?])
 }
@@ -398,7 +397,7 @@ fn covers(fault: &FaultSchedule, kind: &FaultKind, value: u64, is_in_run: bool) 
             || fault.value >= value && (!is_in_run || fault.targets.contains(&Targets::All)))
 }
 
-fn add_fault(workload: &mut RunSpec, kind: &'static FaultKind, value: u64) {
+fn add_fault(workload: &mut Workload, kind: &'static FaultKind, value: u64) {
     if let Some(fault) = workload.nemesis.iter_mut().find(|fault| fault.kind == kind) {
         fault.value = fault.value.max(value);
     } else {
@@ -416,7 +415,7 @@ fn add_fault(workload: &mut RunSpec, kind: &'static FaultKind, value: u64) {
 }
 
 /// Those of reads and of writes.
-fn declared_sizes(workload: &RunSpec, settings: &DatabaseConfig) -> Option<[QuorumSize; 2]> {
+fn declared_sizes(workload: &Workload, settings: &DatabaseConfig) -> Option<[QuorumSize; 2]> {
     let choice = settings.choice().ok()?;
     let (config, (reads, writes)) = (choice.config().ok()?, choice.smallest_quorums()?);
     let declared = match config.quorum_sizes() {
@@ -440,7 +439,7 @@ fn declared_sizes(workload: &RunSpec, settings: &DatabaseConfig) -> Option<[Quor
 
 impl Experiment {
     /// The guarantee is that of a run with the same faults, so a probe and `explain` cannot disagree on it.
-    fn planned(self, cluster: &RunSpec) -> Property {
+    fn planned(self, cluster: &Workload) -> Property {
         let mut workload = cluster.clone();
         self.add_to(&mut workload);
         let obstacle = self.obstacle(&workload);
@@ -474,7 +473,7 @@ impl Experiment {
     }
 
     /// Gives a workload the faults and operations of this experiment.
-    pub(crate) fn add_to(self, workload: &mut RunSpec) {
+    pub(crate) fn add_to(self, workload: &mut Workload) {
         for &(kind, value) in self.faults() {
             add_fault(workload, kind, value);
         }
@@ -483,7 +482,7 @@ impl Experiment {
     }
 
     /// Why the experiment is impossible, as a clause.
-    fn obstacle(self, workload: &RunSpec) -> Option<String> {
+    fn obstacle(self, workload: &Workload) -> Option<String> {
         let why = match (self, &workload.target) {
             (Self::Delete, _) => workload.lacks_deletes().map(|_| "these clients cannot delete"),
             (Self::Lease, _) if workload.config.n == 1 => Some("there is only one node"),

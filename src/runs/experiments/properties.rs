@@ -1,7 +1,7 @@
 //! The experiments that each test one property of a store, on fresh keys.
 
 use quorate_checker::EventKind;
-use quorate_harness::nemesis::{Change, FaultKind};
+use quorate_harness::nemesis::{FaultAction, FaultKind};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::{MILLISECOND, Nanos, show_duration};
 
@@ -183,7 +183,7 @@ fn absent_key(driver: &mut Driver<'_>) -> Observed {
     };
     let nodes = driver.nodes.clone();
     let (running, paused) = nodes.split_at(declared - 1);
-    driver.inject(&FaultKind::PAUSE, Change::Pause(paused.to_vec()))?;
+    driver.inject(&FaultKind::PAUSE, FaultAction::Pause(paused.to_vec()))?;
     driver.settle()?;
     let keys = driver.fresh_keys().into_iter().zip(running.iter().cycle());
     let replies = driver.ask(keys.map(|(key, node)| Request::read(*node, key)).collect())?;
@@ -205,7 +205,7 @@ fn lease(driver: &mut Driver<'_>, attempt: usize) -> Observed {
     let Some(leader) = driver.leader() else { return Ok(skipped("no leader is known")) };
     let others: Vec<NodeId> = driver.nodes.iter().copied().filter(|node| *node != leader).collect();
     let old = driver.written_keys()?;
-    driver.inject(&FaultKind::PAUSE, Change::Pause(vec![leader]))?;
+    driver.inject(&FaultKind::PAUSE, FaultAction::Pause(vec![leader]))?;
     driver.connect_only(&others)?;
     // A write that is forwarded to the paused leader would wait for a timeout, and a lease may expire meanwhile.
     let until = driver.now() + 2 * driver.plan.expiry;
@@ -236,7 +236,8 @@ fn clocks(driver: &mut Driver<'_>) -> Observed {
         return Ok(skipped("only one node accepts writes"));
     };
     let nodes = driver.nodes.clone();
-    driver.inject(&FaultKind::CLOCK_SKEW, Change::SetClocks(vec![(fast, SKEW.cast_signed())]))?;
+    driver
+        .inject(&FaultKind::CLOCK_SKEW, FaultAction::SetClocks(vec![(fast, SKEW.cast_signed())]))?;
     driver.sleep(driver.plan.expiry)?;
     if !driver.operator.is_last_change_confirmed() {
         return Ok(skipped("libfaketime does not reach the clock of this server"));
@@ -275,7 +276,10 @@ fn clocks(driver: &mut Driver<'_>) -> Observed {
 fn power_cut(driver: &mut Driver<'_>) -> Observed {
     let nodes = driver.nodes.clone();
     let mut missing = driver.write_fresh_keys()?;
-    driver.inject(&FaultKind::CRASH, Change::Kill { nodes: nodes.clone(), lose_unsynced: true })?;
+    driver.inject(
+        &FaultKind::CRASH,
+        FaultAction::Kill { nodes: nodes.clone(), lose_unsynced: true },
+    )?;
     driver.recover()?;
     let until = driver.now() + driver.plan.retry_time;
     loop {

@@ -1,7 +1,7 @@
 //! Finds the fewest nodes with which reads and writes succeed.
 
 use quorate_harness::client::Action;
-use quorate_harness::nemesis::{Change, FaultKind};
+use quorate_harness::nemesis::{FaultAction, FaultKind};
 use quorate_harness::protocol::NodeId;
 use serde::Serialize;
 
@@ -60,9 +60,9 @@ pub(super) fn measure(
         running.pop();
         match absence {
             _ if running.is_empty() => break,
-            Absence::Silent => driver.inject(&FaultKind::PAUSE, Change::Pause(vec![last]))?,
+            Absence::Silent => driver.inject(&FaultKind::PAUSE, FaultAction::Pause(vec![last]))?,
             Absence::Stopped => {
-                let kill = Change::Kill { nodes: vec![last], lose_unsynced: false };
+                let kill = FaultAction::Kill { nodes: vec![last], lose_unsynced: false };
                 driver.inject(&FaultKind::CRASH, kill)?;
             }
         }
@@ -94,7 +94,7 @@ pub(super) fn needed(driver: &mut Driver<'_>) -> Result<[usize; 2], Stop> {
             break;
         }
         running.pop();
-        driver.inject(&FaultKind::PAUSE, Change::Pause(vec![last]))?;
+        driver.inject(&FaultKind::PAUSE, FaultAction::Pause(vec![last]))?;
         driver.settle()?;
         for (kind, size) in sizes.iter_mut().enumerate().filter(|(kind, _)| is_open[*kind]) {
             let round = |driver: &mut Driver<'_>| {

@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::{Consistency, Gap, Verdict};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::{Hierarchy, Violation, defects, most_telling, vanished, versions};
 use crate::run::Run;
@@ -15,7 +14,7 @@ use crate::run::Run;
 pub(super) struct BeyondValues(Vec<Violation>);
 
 /// What keeps a run from passing on its values alone, now or in a later check of its history.
-pub(super) fn gaps_beyond_values(workload: &RunSpec, run: &Run) -> Vec<Gap> {
+pub(super) fn gaps_beyond_values(workload: &Workload, run: &Run) -> Vec<Gap> {
     [vanished::gap(workload, run), versions::gap(workload, run), defects::gap(workload, run)]
         .into_iter()
         .flatten()
@@ -23,7 +22,7 @@ pub(super) fn gaps_beyond_values(workload: &RunSpec, run: &Run) -> Vec<Gap> {
 }
 
 impl BeyondValues {
-    pub(super) fn of(workload: &RunSpec, run: &Run) -> Self {
+    pub(super) fn of(workload: &Workload, run: &Run) -> Self {
         let lost = vanished::vanished(workload, run).map(vanished::Vanished::violations);
         Self(
             versions::violations(workload, run)
@@ -41,7 +40,7 @@ impl BeyondValues {
     /// guarantee forbids, and these come first.
     pub(super) fn add_to(
         self,
-        workload: &RunSpec,
+        workload: &Workload,
         violations: &mut Vec<Violation>,
         verdict: &mut Verdict,
         hierarchy: &mut Hierarchy,
@@ -69,8 +68,7 @@ impl BeyondValues {
                 }
             }
         }
-        violations.stable_sort_by_key(|found| {
-            (is_allowed(found), most_telling(workload.expect, found.anomaly))
-        });
+        violations
+            .sort_by_key(|found| (is_allowed(found), most_telling(workload.expect, found.anomaly)));
     }
 }

@@ -5,11 +5,11 @@ use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::counted;
 use quorate_harness::world::servers::CorruptionReport;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::defects::Defect;
+use crate::evidence::{Divergence, ReplicaComparison};
 use crate::run::Run;
-use crate::timing::{Divergence, ReplicaComparison};
 
 /// The names of the findings.
 pub(crate) const DIVERGED: &str = "diverged-replicas";
@@ -22,8 +22,8 @@ const SHOWN_MAX: usize = 5;
 const LINE_MAX: usize = 400;
 
 /// At most one of each finding.
-pub(super) fn found(workload: &RunSpec, run: &Run) -> Vec<Defect> {
-    let store = &run.timing.service.store;
+pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Defect> {
+    let store = &run.evidence;
     let mut of_replicas = match &store.replicas {
         ReplicaComparison::Diverged(divergence) => Some(diverged(workload, divergence)),
         ReplicaComparison::Stuck { node, position, waited } => {
@@ -52,9 +52,8 @@ fn stuck(node: &str, position: &str, waited: Nanos) -> Defect {
 }
 
 /// Why the replicas could not be compared, as a clause.
-pub(super) fn uncompared(workload: &RunSpec, run: &Run) -> Option<String> {
-    let ReplicaComparison::Unsettled { node, why, waited } = &run.timing.service.store.replicas
-    else {
+pub(super) fn uncompared(workload: &Workload, run: &Run) -> Option<String> {
+    let ReplicaComparison::Unsettled { node, why, waited } = &run.evidence.replicas else {
         return None;
     };
     Some(format!(
@@ -64,12 +63,12 @@ pub(super) fn uncompared(workload: &RunSpec, run: &Run) -> Option<String> {
     ))
 }
 
-fn name(workload: &RunSpec, node: NodeId) -> &str {
+fn name(workload: &Workload, node: NodeId) -> &str {
     &workload.node_names[usize::from(node)]
 }
 
 fn diverged(
-    workload: &RunSpec,
+    workload: &Workload,
     divergence @ Divergence { nodes, position, differences, others }: &Divergence,
 ) -> Defect {
     let [one, other] = nodes.map(|node| name(workload, node));
@@ -94,7 +93,7 @@ fn diverged(
     Defect::new(DIVERGED, format!("the replicas of {one} and {other} have diverged"), story)
 }
 
-fn reported(workload: &RunSpec, reports: &[CorruptionReport]) -> Option<Defect> {
+fn reported(workload: &Workload, reports: &[CorruptionReport]) -> Option<Defect> {
     let clause = format!(
         "{} has reported corruption or a failed assertion",
         name(workload, reports.first()?.node)

@@ -7,7 +7,7 @@ use quorate_checker::{
 use quorate_harness::promise::{Condition, DataCentreGuarantee};
 use quorate_harness::protocol::{Configuration, Object};
 use quorate_harness::support::wording::capitalised;
-use quorate_knowledge::workloads::{Expectation, RunSpec, Symptoms};
+use quorate_knowledge::workloads::{Expectation, Symptoms, Workload};
 use serde::Serialize;
 
 use super::decision::Case;
@@ -34,7 +34,7 @@ pub struct InDataCentre {
 /// Judges a run against the guarantee within each data centre. Leaves out data centres whose guarantee is no stronger
 /// than that across data centres, which is checked on the whole history. Also returns the first gap of each.
 pub(super) fn in_data_centres(
-    workload: &RunSpec,
+    workload: &Workload,
     run: &Run,
     budget: Budget,
 ) -> (Vec<InDataCentre>, Vec<Gap>) {
@@ -48,7 +48,7 @@ pub(super) fn in_data_centres(
 }
 
 fn judge(
-    workload: &RunSpec,
+    workload: &Workload,
     guaranteed: &DataCentreGuarantee,
     run: &Run,
     budget: Budget,

@@ -5,12 +5,12 @@ use quorate_harness::support::escape;
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::{counted, list, sentence};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::{corruption, quorums};
+use crate::evidence::{ForbiddenLine, Hang, LastingOutage, RuleAnswer};
 use crate::run::Run;
 use crate::siblings::{Mistake, Verdict};
-use crate::timing::{ForbiddenLine, Hang, LastingOutage, RuleAnswer};
 
 /// The names of the findings.
 pub(crate) const DEFECTS: [&str; 11] = [
@@ -55,23 +55,23 @@ impl Defect {
 }
 
 /// At most one of each finding.
-pub(super) fn found(workload: &RunSpec, run: &Run) -> Vec<Defect> {
+pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Defect> {
     if !workload.is_real() {
         return Vec::new();
     }
     let mut all = corruption::found(workload, run);
     all.extend(quorums::too_few_replicas(workload, run));
     all.extend(of_siblings(workload, run).or_else(|| quorums::disagreeing_reads(workload, run)));
-    all.extend(run.timing.service.store.hang.map(|hang| of_hang(workload, hang)));
+    all.extend(run.evidence.hang.map(|hang| of_hang(workload, hang)));
     all.extend(of_rule(run));
-    all.extend(of_forbidden_lines(&run.timing.service.store.forbidden_lines));
+    all.extend(of_forbidden_lines(&run.evidence.forbidden_lines));
     all.extend(of_outage(workload, run));
     all
 }
 
 /// Why the history alone cannot show that the store is correct. A later check sees nothing else.
-pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
-    Some(Gap::Untested(match (found(workload, run).first(), &run.timing.service.store.siblings) {
+pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+    Some(Gap::Untested(match (found(workload, run).first(), &run.evidence.siblings) {
         (Some(found), _) => {
             format!("the run found that {}, which a check of the values does not see", found.clause)
         }
@@ -86,8 +86,8 @@ pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
 }
 
 /// Why the rule of the user has not vouched for the run.
-fn unjudged(workload: &RunSpec, run: &Run) -> Option<String> {
-    let (rule, store) = (workload.own_rule()?, &run.timing.service.store);
+fn unjudged(workload: &Workload, run: &Run) -> Option<String> {
+    let (rule, store) = (workload.own_rule()?, &run.evidence);
     match &store.rule {
         Some(RuleAnswer::Unknown(why)) => Some(why.clone()),
         None => Some("the rule was not asked".to_owned()),
@@ -109,7 +109,7 @@ fn unjudged(workload: &RunSpec, run: &Run) -> Option<String> {
 }
 
 fn of_rule(run: &Run) -> Option<Defect> {
-    let Some(RuleAnswer::Invalid(reason, cited)) = &run.timing.service.store.rule else {
+    let Some(RuleAnswer::Invalid(reason, cited)) = &run.evidence.rule else {
         return None;
     };
     let clause = if reason.is_empty() {
@@ -149,8 +149,8 @@ fn of_forbidden_lines(all: &[ForbiddenLine]) -> Option<Defect> {
     Some(defect)
 }
 
-fn of_siblings(workload: &RunSpec, run: &Run) -> Option<Defect> {
-    let Some(Verdict::Violated(flaw)) = &run.timing.service.store.siblings else { return None };
+fn of_siblings(workload: &Workload, run: &Run) -> Option<Defect> {
+    let Some(Verdict::Violated(flaw)) = &run.evidence.siblings else { return None };
     let finding = match flaw.mistake {
         Mistake::Unwritten(_) => UNWRITTEN_SIBLING,
         Mistake::Missing(_) => MISSING_SIBLING,
@@ -159,7 +159,7 @@ fn of_siblings(workload: &RunSpec, run: &Run) -> Option<Defect> {
     Some(Defect::new(finding, flaw.clause().to_owned(), flaw.story(&workload.node_names)))
 }
 
-fn of_hang(workload: &RunSpec, Hang { node, operation, waited, error }: Hang) -> Defect {
+fn of_hang(workload: &Workload, Hang { node, operation, waited, error }: Hang) -> Defect {
     let (node, function) = (&workload.node_names[usize::from(node)], operation.action.name());
     let story = vec![
         format!(
@@ -180,8 +180,8 @@ fn of_hang(workload: &RunSpec, Hang { node, operation, waited, error }: Hang) ->
     )
 }
 
-fn of_outage(workload: &RunSpec, run: &Run) -> Option<Defect> {
-    let store = &run.timing.service.store;
+fn of_outage(workload: &Workload, run: &Run) -> Option<Defect> {
+    let store = &run.evidence;
     let LastingOutage { nodes, function, waited, error } = store.lasting_outage?;
     let names: Vec<&str> =
         nodes.iter().map(|node| &*workload.node_names[usize::from(node)]).collect();

@@ -17,14 +17,14 @@ use quorate_harness::protocol::{Key, NodeId, NodeSet, Object};
 use quorate_harness::scheduler::Scheduler;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::millis;
-use quorate_knowledge::workloads::{Expectation, NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{Expectation, NamedAnomaly, Workload};
 
 use super::Violation;
 use super::last_reads::{ByNode, Writes, during, is_ok_read, retain_unseen};
 use super::separate::are_separate;
 use super::symptoms::has_zombie_read;
+use crate::evidence::Remains;
 use crate::run::{ObjectOp, Run};
-use crate::timing::Remains;
 
 /// Why the convergence of a real store is undecided.
 const BEHIND: &str = "a replica had not caught up";
@@ -126,7 +126,7 @@ fn fit_one_buffer(times: impl Iterator<Item = i64>) -> bool {
 
 impl Ending {
     /// Examines the final reads of a run. `operations` are those on other objects than registers.
-    pub(super) fn of(workload: &RunSpec, run: &Run, operations: &[ObjectOp<'_>]) -> Self {
+    pub(super) fn of(workload: &Workload, run: &Run, operations: &[ObjectOp<'_>]) -> Self {
         let object = workload.clients.registers.object;
         if workload.script.is_some() {
             let scheduler = after_script(workload, run).filter(|_| object == Object::Register);
@@ -134,8 +134,7 @@ impl Ending {
             return Self { unsettled: Some(NOT_QUIET), ..ending.unwrap_or_default() };
         }
         let is_complete = run.final_reads.is_some() && run.stopped_at.is_none();
-        let needs_repair =
-            workload.needs_repair().filter(|_| !run.timing.service.store.is_repaired);
+        let needs_repair = workload.needs_repair().filter(|_| !run.evidence.is_repaired);
         let fallbacks = workload.config.hides_convergence().filter(|_| workload.real().is_none());
         let are_nodes_separate = is_complete && object == Object::Register && are_separate(run);
         let mut ending = Self {
@@ -173,12 +172,12 @@ impl Ending {
         ending.is_all_gone = !ending.losses.is_empty()
             && !were_buffered
             && run.history.keys.iter().filter(is_tested).all(is_emptied)
-            && run.timing.service.store.remains.values().all(|remains| remains.is_empty);
+            && run.evidence.remains.values().all(|remains| remains.is_empty);
         ending
     }
 
     /// Heals the cluster that a script has left, and reads every register of its history through every node.
-    pub(super) fn of_script(workload: &RunSpec, scheduler: Scheduler, history: &History) -> Self {
+    pub(super) fn of_script(workload: &Workload, scheduler: Scheduler, history: &History) -> Self {
         let number = |key: &KeyHistory| match key.key {
             Some(Value::Int(key)) => key as Key,
             _ => 0,
@@ -216,7 +215,7 @@ impl Ending {
         ending
     }
 
-    fn add_rounds(&mut self, workload: &RunSpec, history: &History, rounds: &[Round]) {
+    fn add_rounds(&mut self, workload: &Workload, history: &History, rounds: &[Round]) {
         let initial = history.values.find(&Value::Nil);
         // Once the replicas of such a server have caught up, as its user promises, any one stands for all.
         let can_prove = workload.reads_reach_every_replica()
@@ -285,7 +284,7 @@ impl Ending {
 
     fn add_loss(
         &mut self,
-        workload: &RunSpec,
+        workload: &Workload,
         history: &History,
         (key, reads): (&KeyHistory, &ByNode),
         missed: &[(&Op, ValueId)],
@@ -332,8 +331,8 @@ impl Ending {
 
     /// Notes what the runner found of other objects than registers: which may still get a write, and which lists and
     /// registers of transactions have lost one.
-    fn add_lagging(&mut self, workload: &RunSpec, run: &Run) {
-        let store = &run.timing.service.store;
+    fn add_lagging(&mut self, workload: &Workload, run: &Run) {
+        let store = &run.evidence;
         let is_lagging = |key: &Key| self.may_lag && store.lagging.contains(key);
         // A node that does not respond may have what the others lack.
         self.has_silent_nodes =
@@ -443,7 +442,7 @@ impl Ending {
     }
 
     /// The nodes of a real store that had not caught up at the end.
-    pub(super) fn gap(&self, workload: &RunSpec, run: &Run) -> Option<Gap> {
+    pub(super) fn gap(&self, workload: &Workload, run: &Run) -> Option<Gap> {
         let is_open = workload.is_real() && self.unsettled.is_none() && !self.behind.is_empty();
         let reads = run.final_reads.as_ref().filter(|_| is_open)?;
         let nodes = names(workload, self.behind.iter());
@@ -494,7 +493,7 @@ pub(super) fn lost_title(key: &str) -> String {
     format!("{anomaly} on key {key}: an acknowledged write disappeared without being overwritten")
 }
 
-fn names(workload: &RunSpec, nodes: impl Iterator<Item = NodeId>) -> Vec<String> {
+fn names(workload: &Workload, nodes: impl Iterator<Item = NodeId>) -> Vec<String> {
     nodes.map(|node| workload.node_names[usize::from(node)].clone()).collect()
 }
 
@@ -523,12 +522,12 @@ fn caught_up_to(
 }
 
 /// The rounds of final reads of a run on registers, after which clients waited no longer.
-fn rounds(workload: &RunSpec, run: &Run) -> Vec<Round> {
+fn rounds(workload: &Workload, run: &Run) -> Vec<Round> {
     let is_thorough = workload.is_real() || workload.expect == Expectation::DURABLE;
     let waits_at_the_end = workload.durability().needs_final_reads();
     let has_all_nodes = run.final_reads.as_ref().is_some_and(|reads| reads.silent_nodes.is_empty());
     let all = &run.timing.service.final_rounds;
-    let of_other_shards = &run.timing.service.store.of_other_shards;
+    let of_other_shards = &run.evidence.of_other_shards;
     let round = |(number, positions): (usize, &Range<u32>)| {
         let by_node = |key: &KeyHistory| -> ByNode {
             let reads = during(&key.ops, positions).iter().filter(|op| is_ok_read(op));
@@ -545,7 +544,7 @@ fn rounds(workload: &RunSpec, run: &Run) -> Vec<Round> {
             wavering: of_real.map(wavering).collect(),
             of_other_shards: of_other_shards.get(number - 1).cloned().unwrap_or_default(),
             siblings: if workload.reads_pick_a_sibling() {
-                run.timing.service.store.stored_siblings.get(number - 1).cloned()
+                run.evidence.stored_siblings.get(number - 1).cloned()
             } else {
                 Some(BTreeMap::new())
             },
@@ -560,7 +559,7 @@ fn rounds(workload: &RunSpec, run: &Run) -> Vec<Round> {
 }
 
 /// The cluster after the steps of a script.
-fn after_script(workload: &RunSpec, run: &Run) -> Option<Scheduler> {
+fn after_script(workload: &Workload, run: &Run) -> Option<Scheduler> {
     let trace = run.trace.as_ref()?;
     let mut scheduler = Scheduler::with_timeout(&Arc::new(workload.config.clone()), trace.timeout);
     for moment in &trace.moments {

@@ -6,10 +6,9 @@ use std::collections::BTreeMap;
 use quorate_checker::{Function, History, NO_TIME, Op, Outcome, ValueId};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::object::{Span, Spans};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::{all_of, counted, plural};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use serde::{Deserialize, Serialize};
 
 use crate::run::{FaultWindow, Run};
@@ -74,10 +73,9 @@ pub struct Evidence {
 
 impl Evidence {
     /// Its faults, such as "11 partitions and 10 crashes"; empty if it had none.
-    #[doc(hidden)]
     pub fn faults_in_words(&self) -> String {
         let mut kinds: Vec<_> = self.faults.iter().filter(|(_, fault)| fault.times > 0).collect();
-        kinds.stable_sort_by_key(|(_, fault)| std::cmp::Reverse(fault.times));
+        kinds.sort_by_key(|(_, fault)| std::cmp::Reverse(fault.times));
         let words = kinds.iter().map(|(kind, fault)| match &***kind {
             "crash" => format!("{} {}", fault.times, plural(fault.times, "crash", "crashes")),
             "partition" | "pause" | "wipe" => counted(fault.times, kind),
@@ -87,7 +85,6 @@ impl Evidence {
     }
 
     /// The same for a headline, which has no room for many kinds.
-    #[doc(hidden)]
     pub fn faults_in_short(&self) -> String {
         const KINDS_MAX: usize = 2;
         let counts = || self.faults.values().map(|fault| fault.times).filter(|times| *times > 0);
@@ -133,7 +130,7 @@ pub(super) fn of_registers(history: &History, windows: &[FaultWindow]) -> (Evide
 }
 
 /// The names of the nodes through which no operation succeeded.
-pub(super) fn failing_nodes(workload: &RunSpec, run: &Run) -> Vec<String> {
+pub(super) fn failing_nodes(workload: &Workload, run: &Run) -> Vec<String> {
     let service = &run.timing.service;
     let served = service.during(0..Nanos::MAX).nodes;
     let failing = (0..).zip(&workload.node_names).filter(|(node, _)| !served.contains(*node));

@@ -6,7 +6,7 @@ use quorate_checker::{Consistency, Datum, Decision, Explanation, Function, Outco
 use quorate_harness::client::Action;
 use quorate_harness::protocol::{NodeId, Object};
 use quorate_harness::support::time::show_duration;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use crate::run::{ObjectOp, Run};
 
@@ -16,7 +16,7 @@ pub(super) struct FinalValues(BTreeMap<String, String>);
 
 impl FinalValues {
     /// The disagreements of a run, if convergence is guaranteed.
-    pub(super) fn of(workload: &RunSpec, run: &Run, done: &[ObjectOp<'_>]) -> Self {
+    pub(super) fn of(workload: &Workload, run: &Run, done: &[ObjectOp<'_>]) -> Self {
         let converges = super::guarantee::needs_convergence(workload, workload.promise().condition);
         let Some(reads) = run.final_reads.as_ref().filter(|_| converges) else {
             return Self::default();

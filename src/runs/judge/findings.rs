@@ -6,7 +6,7 @@ use quorate_checker::{Anomaly, Assessment, Explanation, Gap, Verdict};
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::time::show_duration;
-use quorate_knowledge::workloads::{Expectation, RunSpec, Symptoms};
+use quorate_knowledge::workloads::{Expectation, Symptoms, Workload};
 
 use super::decision::Case;
 use super::defects::Defect;
@@ -79,7 +79,7 @@ impl Findings<'_> {
     /// Compares the findings with the guarantee. Sets `evidence.vacuous`.
     pub(super) fn judge(
         &self,
-        workload: &RunSpec,
+        workload: &Workload,
         promise: &Promise,
         evidence: &mut Evidence,
     ) -> (Headline, Judgement, Grounds) {
@@ -101,7 +101,7 @@ impl Findings<'_> {
     }
 
     /// The result for the consistency level, and whether durability was tested.
-    fn guarantee(&self, workload: &RunSpec, condition: Condition) -> Guarantee {
+    fn guarantee(&self, workload: &Workload, condition: Condition) -> Guarantee {
         let Self { verdict, symptoms, hierarchy, .. } = *self;
         let (object, anomalies) = (workload.clients.registers.object, self.anomalies());
         let mut guarantee = match self.promised {
@@ -130,7 +130,7 @@ impl Findings<'_> {
 
     /// Whether registers are empty again, so that they have converged to no write at all. Only a failover that is known
     /// to lose the latest writes explains that, and it does not take all the data of a real store.
-    fn has_emptied_registers(&self, workload: &RunSpec, condition: Condition) -> bool {
+    fn has_emptied_registers(&self, workload: &Workload, condition: Condition) -> bool {
         let (ending, test) = (&self.end.ending, workload.durability());
         let is_unexplained = !test.may_empty_registers
             && (!workload.target.is_database() || workload.has_declared_guarantee());
@@ -144,7 +144,7 @@ impl Findings<'_> {
     }
 
     /// The gaps of the run, and the nodes that were behind if the guarantee depends on them.
-    fn gaps(&self, workload: &RunSpec, condition: Condition) -> Vec<Gap> {
+    fn gaps(&self, workload: &Workload, condition: Condition) -> Vec<Gap> {
         let End { ending, behind, .. } = self.end;
         let object = workload.clients.registers.object;
         let is_growing = matches!(object, Object::Counter | Object::Set);
@@ -163,7 +163,7 @@ impl Findings<'_> {
 
     pub(super) fn headline(
         &self,
-        workload: &RunSpec,
+        workload: &Workload,
         promise: &Promise,
         guarantee: &Guarantee,
     ) -> (Headline, Grounds) {
@@ -246,7 +246,7 @@ impl Findings<'_> {
 }
 
 /// Whether nothing ever goes wrong in the runs of a workload.
-fn is_without_faults(workload: &RunSpec) -> bool {
+fn is_without_faults(workload: &Workload) -> bool {
     let network = &workload.sim.network;
     workload.nemesis.is_empty()
         && !workload.audit_restarts_nodes()

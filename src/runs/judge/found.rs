@@ -2,7 +2,7 @@
 
 use quorate_checker::Anomaly;
 use quorate_harness::promise::Condition;
-use quorate_knowledge::workloads::{Expectation, RunSpec, ZOMBIE_READ};
+use quorate_knowledge::workloads::{Expectation, Workload, ZOMBIE_READ};
 
 use super::{DEFECTS, Grounds, Summary, UNAVAILABLE};
 
@@ -30,7 +30,7 @@ pub(crate) fn names(summary: &Summary, grounds: &Grounds) -> Vec<String> {
 pub(crate) fn forbidden<'n>(
     names: &'n [String],
     is_broken: bool,
-    workload: &RunSpec,
+    workload: &Workload,
 ) -> Vec<&'n str> {
     // Each variant has its own guarantee, so its row only has the findings that this forbids.
     if !workload.varied.is_empty() && !names.is_empty() {

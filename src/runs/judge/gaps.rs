@@ -11,7 +11,7 @@ use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::counted;
 use quorate_harness::world::Failovers;
 use quorate_knowledge::databases::live::VERIFY;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::Evidence;
 use crate::run::{FaultWindow, Run};
@@ -20,35 +20,34 @@ use crate::run::{FaultWindow, Run};
 const OPERATIONS_LEAST: u64 = 10;
 
 /// The gaps that may be the trace of a bug, although their kind does not say so. No other run makes up for them.
-pub(super) fn suspicious(workload: &RunSpec, run: &Run) -> Vec<Gap> {
+pub(super) fn suspicious(workload: &Workload, run: &Run) -> Vec<Gap> {
     let mut gaps = super::gaps_beyond_values(workload, run);
     gaps.extend(malformed_reads(workload, run));
     // Writes may need a node that is right to stay down.
-    if run.timing.service.store.refusing.is_empty() {
+    if run.evidence.refusing.is_empty() {
         gaps.extend(refused_writes(workload, run));
         gaps.extend(refused_reads(workload, run));
     }
     gaps
 }
 
-fn malformed_reads(workload: &RunSpec, run: &Run) -> Option<Gap> {
+fn malformed_reads(workload: &Workload, run: &Run) -> Option<Gap> {
     let count @ 1.. = run.seen.malformed else { return None };
     let is_http = workload.client_program().is_none() && !workload.target.is_existing();
     let status = if is_http { "status 200" } else { "a value" };
     Some(Gap::Untested(format!("{status} without a decimal integer in {count} responses to reads")))
 }
 
-fn refused_reads(workload: &RunSpec, run: &Run) -> Option<Gap> {
-    let (node, key, error) = run.timing.service.store.unreadable?;
+fn refused_reads(workload: &Workload, run: &Run) -> Option<Gap> {
+    let (node, key, error) = run.evidence.unreadable?;
     let (node, error) = (&workload.node_names[usize::from(node)], escape::line(error));
     Some(Gap::Untested(format!(
         "at the end of the run, {node} could no longer read key {key} ({error})"
     )))
 }
 
-fn refused_writes(workload: &RunSpec, run: &Run) -> Option<Gap> {
-    let writes =
-        run.timing.service.store.final_writes.as_ref().filter(|writes| !writes.is_complete)?;
+fn refused_writes(workload: &Workload, run: &Run) -> Option<Gap> {
+    let writes = run.evidence.final_writes.as_ref().filter(|writes| !writes.is_complete)?;
     let refusals = writes.refusals(&workload.node_names);
     let what =
         if refusals.is_empty() { "to some keys".to_owned() } else { format!("through {refusals}") };
@@ -57,7 +56,7 @@ fn refused_writes(workload: &RunSpec, run: &Run) -> Option<Gap> {
 
 /// A run, and what is known of its operations.
 pub(super) struct Witnesses<'a> {
-    pub(super) workload: &'a RunSpec,
+    pub(super) workload: &'a Workload,
     pub(super) run: &'a Run,
     pub(super) evidence: &'a Evidence,
     /// When the last successful read began.
@@ -69,7 +68,7 @@ pub(super) struct Witnesses<'a> {
 impl Witnesses<'_> {
     /// The gaps in the evidence, the most important first.
     pub(super) fn gaps(&self) -> Vec<Gap> {
-        if let Some(why) = &self.run.timing.service.store.failed_step {
+        if let Some(why) = &self.run.evidence.failed_step {
             return vec![Gap::Untested(why.clone())];
         }
         if let Some(gap) =
@@ -84,7 +83,7 @@ impl Witnesses<'_> {
             let outcomes = self.evidence.outcomes.values();
             let operations = outcomes.map(|count| count.ok + count.fail + count.info).sum();
             let by_violation = self.run.verdict == Some(Verdict::Invalid);
-            let missing = self.run.timing.service.store.missing_writes;
+            let missing = self.run.evidence.missing_writes;
             let missing =
                 missing.map(|missing| Gap::Untested(format!("interrupted with {missing}")));
             return missing
@@ -297,7 +296,7 @@ impl Witnesses<'_> {
         };
         let missed =
             workload.nemesis.iter().find(is_missed).map(|fault| self.unconfirmed(fault.kind));
-        let missed_cue = service.store.missed_cue.iter().map(|cue| {
+        let missed_cue = run.evidence.missed_cue.iter().map(|cue| {
             Gap::Untested(format!(
                 "`{}` never appeared while a fault waited for it; check it, or raise `within`",
                 escape::line(cue)

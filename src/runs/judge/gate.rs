@@ -3,14 +3,13 @@
 
 use quorate_checker::Verdict;
 use quorate_harness::support::wording::counted;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::{Deployment, Unknown};
 use quorate_knowledge::explain::{
     Answers, Asked, Conclusion, Outcome, Question, Requirement, Requirements, Review, Severity,
     Unmet,
 };
 use quorate_knowledge::guarantee::{Cause, RequiredModel};
-use quorate_knowledge::workloads::{DurabilityPromise, RunSpec};
+use quorate_knowledge::workloads::{DurabilityPromise, Workload};
 
 use super::{DurabilityResult, Grounds, Headline, Judged, Judgement, Mark};
 
@@ -133,7 +132,7 @@ pub struct Obstacle {
 impl Obstacle {
     /// Holds the cluster of a run against requirements, as `explain` does. The run then only has to test the guarantee.
     pub fn find(
-        workload: &RunSpec,
+        workload: &Workload,
         deployment: &Deployment,
         requirements: Option<&Requirements>,
         clients_in: Option<&str>,
@@ -144,10 +143,8 @@ impl Obstacle {
         {
             return Err(format!("--clients-in {region}: needs several data centres in --rf"));
         }
-        let question = &updated!(Question {
-            clients_in: clients_in.map(str::to_owned),
-            ..Question::of(workload)
-        });
+        let question =
+            &Question { clients_in: clients_in.map(str::to_owned), ..Question::of(workload) };
         let review = &deployment.survey(question)?;
         let asked = &Asked { requirements, ..Asked::default() };
         let answers = deployment.answers(review, question, asked)?;

@@ -4,7 +4,7 @@ use quorate_checker::{Anomaly, Consistency, Explanation, Verdict};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::wording::plural;
-use quorate_knowledge::workloads::{Expectation, RunSpec, Symptom, Symptoms};
+use quorate_knowledge::workloads::{Expectation, Symptom, Symptoms, Workload};
 
 use super::Hierarchy;
 
@@ -25,7 +25,7 @@ pub(super) enum Guarantee {
 
 /// Whether replicas must converge. A guarantee that implies eventual consistency is checked for all that this is, though
 /// a linearizable history shows that by itself.
-pub(super) fn needs_convergence(workload: &RunSpec, condition: Condition) -> bool {
+pub(super) fn needs_convergence(workload: &Workload, condition: Condition) -> bool {
     let is_regular = matches!(condition, Condition::WeaklyRegular | Condition::Regular);
     condition.consistencies().contains(&Consistency::Convergence)
         || is_regular && workload.clients.registers.object == Object::Register
@@ -105,7 +105,7 @@ impl Guarantee {
 pub const OUT_OF_BUDGET: &str = "the check ran out of its budget (see --budget)";
 
 /// The consistency models that a run is checked for.
-pub(super) fn checked(workload: &RunSpec, condition: Condition) -> Vec<Consistency> {
+pub(super) fn checked(workload: &Workload, condition: Condition) -> Vec<Consistency> {
     let mut models = condition.consistencies().to_vec();
     let is_needed =
         needs_convergence(workload, condition) || workload.expect == Expectation::DURABLE;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use quorate_checker::Pass;
-use quorate_knowledge::workloads::{RunSpec, unknown_settings};
+use quorate_knowledge::workloads::{Workload, unknown_settings};
 use serde::{Deserialize, Serialize};
 
 /// The end of a pass without faults.
@@ -59,7 +59,7 @@ impl Headline {
     }
 
     /// How the headline of a bug begins. It names the settings of the servers which the guarantee does not consider.
-    pub(crate) fn accusation(workloads: &[RunSpec]) -> String {
+    pub(crate) fn accusation(workloads: &[Workload]) -> String {
         let systems = workloads.iter().filter_map(|workload| workload.real());
         let mut names: BTreeSet<String> = systems.flat_map(unknown_settings).collect();
         // A driver that retries, or reads in another mode, breaks the guarantee of a correct system.
@@ -142,7 +142,8 @@ mod tests {
             let text = format!(
                 "[system]\nname = \"postgresql\"\nsettings = {{ \"server.{name}\" = \"1\" }}"
             );
-            let workload = File::parse("test.toml".as_ref(), &text).unwrap().to_spec().unwrap();
+            let workload =
+                File::parse("test.toml".as_ref(), &text).unwrap().resolve_to_run().unwrap();
             Headline::accusation(&[workload])
         };
         assert_eq!(text("fsync"), "BUG, or the effect of server.fsync");

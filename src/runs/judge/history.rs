@@ -60,7 +60,6 @@ impl CheckedProperty {
     }
 
     /// The same, for a caller who has the history, and so can tell zombie reads from other anomalies.
-    #[doc(hidden)]
     pub fn headline_naming(
         &self,
         anomalies: &[NamedAnomaly],

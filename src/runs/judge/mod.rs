@@ -43,8 +43,7 @@ use quorate_checker::{
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::Object;
 use quorate_harness::scheduler::Scheduler;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_knowledge::workloads::{Expectation, NamedAnomaly, RunSpec, Symptoms};
+use quorate_knowledge::workloads::{Expectation, NamedAnomaly, Symptoms, Workload};
 use serde::{Deserialize, Serialize};
 
 use self::totals::{Keys, Totals};
@@ -79,8 +78,8 @@ pub use objects::{checked_as, read_as};
 pub use quorate_harness::support::statistics::quantile;
 pub(crate) use quorums::{TOO_FEW_REPLICAS, as_set};
 pub use staleness::{OverallStaleness, OverallTimes};
-pub use summary::Summary;
-pub(crate) use summary::{gaps_of_streamed, streamed, summarize_with_grounds};
+pub(crate) use summary::gaps_of_streamed;
+pub use summary::{Summary, streamed, summarize_with_grounds};
 pub(crate) use symptoms::stale_reads;
 pub use symptoms::symptoms;
 
@@ -177,7 +176,7 @@ pub struct Judged {
 }
 
 /// Checks a run and judges it. `on_key` is called after each object.
-pub fn judge(workload: &RunSpec, run: Run, budget: Budget, on_key: impl FnMut()) -> Judged {
+pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()) -> Judged {
     judge_with_grounds(workload, run, budget, on_key).0
 }
 
@@ -192,7 +191,7 @@ enum Depth {
 
 /// Like [`judge`], but also returns what the headline follows from.
 pub(crate) fn judge_with_grounds(
-    workload: &RunSpec,
+    workload: &Workload,
     run: Run,
     budget: Budget,
     mut on_key: impl FnMut(),
@@ -202,7 +201,7 @@ pub(crate) fn judge_with_grounds(
 
 fn judge_in(
     depth: Depth,
-    workload: &RunSpec,
+    workload: &Workload,
     mut run: Run,
     budget: Budget,
     on_key: &mut dyn FnMut(),
@@ -249,10 +248,10 @@ fn judge_in(
         certificate,
     } = keys.add_up(examined, budget);
     symptoms.zombie_keys = zombie_keys;
-    violations.stable_sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
+    violations.sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
     // Lost or invented data matters more to a reader than the anomaly that the workload was written to show.
     if depth == Depth::Report {
-        violations.stable_sort_by_key(|violation| violation.anomaly > Anomaly::LostElement);
+        violations.sort_by_key(|violation| violation.anomaly > Anomaly::LostElement);
     }
     beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
@@ -304,8 +303,8 @@ fn judge_in(
 }
 
 /// Tombstones expire by the time that the steps of a runbook really took, up to the end of the final reads.
-fn with_real_times(workload: &RunSpec, run: &Run) -> Option<RunSpec> {
-    let mut step_times = run.timing.service.store.step_times.clone();
+fn with_real_times(workload: &Workload, run: &Run) -> Option<Workload> {
+    let mut step_times = run.evidence.step_times.clone();
     step_times.push(run.duration.saturating_sub(step_times.iter().sum()));
     workload.with_step_times(&step_times)
 }
@@ -358,7 +357,7 @@ struct End {
 
 impl Prechecked {
     /// Final values are only collected for a result that `is_explained`.
-    fn at(workload: &RunSpec, mut run: Run, budget: Budget, is_explained: bool) -> Self {
+    fn at(workload: &Workload, mut run: Run, budget: Budget, is_explained: bool) -> Self {
         let (object, operations) = (workload.clients.registers.object, &run.done());
         let ((mut evidence, read_at), symptoms) = match object {
             Object::Register => (evidence::of_registers(&run.history, &run.faults), symptoms(&run)),
@@ -391,8 +390,7 @@ impl Prechecked {
         } else {
             FinalValues::default()
         };
-        let expect =
-            quorate_knowledge::workloads::earlier::expectation(workload.expect, &run.history);
+        let expect = workload.expect;
         let (final_reads, recovery) = (run.final_reads.take(), run.recovery.take());
         let recorded = match object {
             Object::Register => {
@@ -424,7 +422,7 @@ impl Prechecked {
 }
 
 /// The anomalies of the registers of a simulated run, named as in its verdict.
-pub(crate) fn anomalies_of(workload: &RunSpec, run: &Run, cancel: Cancel) -> Vec<NamedAnomaly> {
+pub(crate) fn anomalies_of(workload: &Workload, run: &Run, cancel: Cancel) -> Vec<NamedAnomaly> {
     let ending = Ending::of(workload, run, &[]);
     let mut history = run.history.clone();
     ending.unmark_unproven(&mut history);
@@ -433,7 +431,7 @@ pub(crate) fn anomalies_of(workload: &RunSpec, run: &Run, cancel: Cancel) -> Vec
 
 /// The same for the history of some steps, after which the cluster is in the state of `scheduler`.
 pub(crate) fn anomalies_of_steps(
-    workload: &RunSpec,
+    workload: &Workload,
     (history, scheduler): (&History, Scheduler),
     cancel: Cancel,
 ) -> Vec<NamedAnomaly> {
@@ -441,13 +439,13 @@ pub(crate) fn anomalies_of_steps(
 }
 
 /// Whether some client remained unavailable although the protocol should have recovered.
-fn is_stuck(workload: &RunSpec, recovery: &Recovery) -> bool {
+fn is_stuck(workload: &Workload, recovery: &Recovery) -> bool {
     recovery.took.is_none() && !workload.config.protocol.facts().blocks
 }
 
 /// Whether one violation is enough: if linearizability is guaranteed, the other keys cannot change the judgement,
 /// unless the workload expects an anomaly.
-fn until(workload: &RunSpec) -> Until {
+fn until(workload: &Workload) -> Until {
     let is_promised = workload.promise().condition == Condition::Linearizable;
     if is_promised && !workload.expect.is_found() {
         Until::FirstViolation

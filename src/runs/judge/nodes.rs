@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use quorate_checker::{Decision, Examined, Explanation, Finding};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
+use crate::evidence::ReplicasByCall;
 use crate::run::{NodeAssignment, Run};
-use crate::timing::ReplicasByCall;
 
 const LANE: &str = "process ";
 
@@ -18,11 +18,11 @@ pub(super) struct NodeNames<'w> {
 }
 
 impl<'w> NodeNames<'w> {
-    pub(super) fn of(workload: &'w RunSpec, run: &mut Run) -> Self {
+    pub(super) fn of(workload: &'w Workload, run: &mut Run) -> Self {
         Self {
             asked: run.timing.service.has_real_nodes.then(|| run.asked.clone()),
             names: &workload.node_names,
-            replicas: std::mem::take(&mut run.timing.service.store.replicas_by_call),
+            replicas: std::mem::take(&mut run.evidence.replicas_by_call),
         }
     }
 

@@ -9,14 +9,14 @@ use quorate_harness::promise::Condition;
 use quorate_harness::protocol::NodeSet;
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::counted;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::defects::Defect;
 use super::last_reads::{is_ok_read, written};
+use crate::evidence::{Replicas, ReplicasByCall, Shortfall};
 use crate::experiments::strict_quorums;
 use crate::run::Run;
 use crate::siblings::Verdict;
-use crate::timing::{Replicas, ReplicasByCall, Shortfall};
 
 pub(crate) const TOO_FEW_REPLICAS: &str = "too-few-replicas";
 pub(super) const DISAGREEING_READS: &str = "disagreeing-reads";
@@ -47,10 +47,10 @@ pub(super) fn replicas_in_words(
 }
 
 /// Operations that succeeded although fewer replicas were reachable than the settings declare.
-pub(super) fn too_few_replicas(workload: &RunSpec, run: &Run) -> Option<Defect> {
+pub(super) fn too_few_replicas(workload: &Workload, run: &Run) -> Option<Defect> {
     // If no partition has blocked a packet, the nodes may talk to each other in another way.
     let do_partitions_work = run.faults.iter().any(|window| window.kind.part == Part::Links);
-    let all = run.timing.service.store.shortfalls.values().rev();
+    let all = run.evidence.shortfalls.values().rev();
     let (mut clause, mut story) = (None, Vec::new());
     for shortfall in all.filter(|shortfall| do_partitions_work || !shortfall.needs_partition) {
         let Shortfall { operation, node, time, reachable, declared, needs_partition, count } =
@@ -78,7 +78,7 @@ pub(super) fn too_few_replicas(workload: &RunSpec, run: &Run) -> Option<Defect> 
 
 /// If R + W > N, a read meets every acknowledged write, and returns the highest version that it finds. So after the last
 /// acknowledgement, only one of the acknowledged values can win, without any repair.
-pub(super) fn disagreeing_reads(workload: &RunSpec, run: &Run) -> Option<Defect> {
+pub(super) fn disagreeing_reads(workload: &Workload, run: &Run) -> Option<Defect> {
     // The checker finds this by itself if more is guaranteed.
     if workload.promise().condition != Condition::WeaklyRegular
         || strict_quorums(workload).is_none()
@@ -87,7 +87,7 @@ pub(super) fn disagreeing_reads(workload: &RunSpec, run: &Run) -> Option<Defect>
     }
     // A client that picks one of several siblings may pick another one each time.
     let keeps_siblings = workload.keeps_siblings();
-    if keeps_siblings && !matches!(run.timing.service.store.siblings, Some(Verdict::Holds)) {
+    if keeps_siblings && !matches!(run.evidence.siblings, Some(Verdict::Holds)) {
         return None;
     }
     // A write of unknown outcome may hide a sibling from some reads.

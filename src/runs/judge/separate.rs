@@ -20,5 +20,5 @@ pub(super) fn are_separate(run: &Run) -> bool {
         };
         key.ops.iter().filter(|op| is_ok_read(op)).any(is_of_another_node)
     };
-    run.timing.service.store.are_nodes_unconnected && !run.history.keys.iter().any(has_shared_value)
+    run.evidence.are_nodes_unconnected && !run.history.keys.iter().any(has_shared_value)
 }

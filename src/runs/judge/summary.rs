@@ -4,7 +4,7 @@ use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Gap, LoadedHist
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::{Expectation, RunSpec, Symptoms};
+use quorate_knowledge::workloads::{Expectation, Symptoms, Workload};
 
 use super::beyond_values::BeyondValues;
 use super::evidence::{Evidence, Outcomes};
@@ -40,8 +40,8 @@ pub struct Summary {
 }
 
 /// Checks a run and judges it. Also returns what the headline follows from, and the explanation of each anomaly.
-pub(crate) fn summarize_with_grounds(
-    workload: &RunSpec,
+pub fn summarize_with_grounds(
+    workload: &Workload,
     run: Run,
     budget: Budget,
 ) -> (Summary, Grounds, Vec<Explanation>) {
@@ -51,7 +51,7 @@ pub(crate) fn summarize_with_grounds(
 }
 
 impl Summary {
-    pub(crate) fn of(workload: &RunSpec, judged: Judged, grounds: &Grounds) -> Self {
+    pub(crate) fn of(workload: &Workload, judged: Judged, grounds: &Grounds) -> Self {
         let Judged { headline, verdict, judgement, recovery, symptoms, evidence, .. } = judged;
         Self {
             as_expected: headline.met(),
@@ -68,7 +68,7 @@ impl Summary {
 }
 
 pub(super) fn examine_quickly(
-    workload: &RunSpec,
+    workload: &Workload,
     recorded: &LoadedHistory,
     budget: Budget,
 ) -> Vec<Examined> {
@@ -115,7 +115,7 @@ fn add_loss(found: &mut Vec<Violation>, grounds: &Grounds, object: Object) {
 }
 
 /// The gaps in the evidence of a run whose history is not in memory.
-pub(crate) fn gaps_of_streamed(workload: &RunSpec, run: &Run) -> Vec<Gap> {
+pub(crate) fn gaps_of_streamed(workload: &Workload, run: &Run) -> Vec<Gap> {
     // Operations of scripts are not timed, and their history has all there is to know.
     if workload.script.is_some() {
         return Vec::new();
@@ -143,7 +143,7 @@ pub(crate) fn gaps_of_streamed(workload: &RunSpec, run: &Run) -> Vec<Gap> {
 
 /// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
 /// recording. `None` if it was not checked, unless no operation succeeded.
-pub(crate) fn streamed(workload: &RunSpec, run: &Run) -> Option<Headline> {
+pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
     let (promise, defects) = (workload.promise(), super::defects::found(workload, run));
     let verdict = match run.verdict {
         Some(verdict) => verdict,

@@ -4,11 +4,11 @@
 use quorate_checker::{Anomaly, Bar, Explanation, Function, Gap, KeyHistory, Outcome, timeline};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::{Nanos, show_duration};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::Violation;
+use crate::evidence::Absence;
 use crate::run::Run;
-use crate::timing::Absence;
 
 /// The loss of all test data.
 #[derive(Debug, Clone)]
@@ -32,7 +32,7 @@ impl Vanished {
 /// Whether the test data has vanished: clients had written and read it, and when the restart timeout had passed after
 /// the last fault, every node that responded said that it does not exist. These must be most nodes, since a silent
 /// one may still have it.
-pub(crate) fn vanished(workload: &RunSpec, run: &Run) -> Option<Vanished> {
+pub(crate) fn vanished(workload: &Workload, run: &Run) -> Option<Vanished> {
     let Absence { error, denying, silent, waited, .. } = proven(run)?;
     let writes = run.timing.service.during(0..Nanos::MAX).writes.ok;
     let home = workload.real().and_then(|real| real.system.test_data);
@@ -69,8 +69,8 @@ pub(crate) fn vanished(workload: &RunSpec, run: &Run) -> Option<Vanished> {
 
 /// Names the nodes that lack the test data. A later check of the history sees only failed reads, so a loss is a gap,
 /// too.
-pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
-    let Absence { error, denying, waited, .. } = run.timing.service.store.absence.as_ref()?;
+pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+    let Absence { error, denying, waited, .. } = run.evidence.absence.as_ref()?;
     let (nodes, waited) = (names(workload, denying), show_duration(*waited));
     let what = match proven(run) {
         Some(_) => "the run found that the test data has vanished".to_owned(),
@@ -83,7 +83,7 @@ pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
 
 fn proven(run: &Run) -> Option<&Absence> {
     let service = &run.timing.service;
-    let absence = service.store.absence.as_ref()?;
+    let absence = run.evidence.absence.as_ref()?;
     // If no read ever succeeded, the statement for reads may name a wrong table.
     let served = service.during(0..Nanos::MAX);
     let has_existed = served.writes.ok > 0 && served.reads.ok > 0;
@@ -91,7 +91,7 @@ fn proven(run: &Run) -> Option<&Absence> {
     (has_existed && is_agreed).then_some(absence)
 }
 
-fn names(workload: &RunSpec, nodes: &[NodeId]) -> String {
+fn names(workload: &Workload, nodes: &[NodeId]) -> String {
     let name = |node: &NodeId| workload.node_names[usize::from(*node)].as_str();
     nodes.iter().map(name).collect::<Vec<_>>().join(", ")
 }

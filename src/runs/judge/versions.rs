@@ -3,27 +3,27 @@
 use quorate_checker::{Anomaly, Bar, Explanation, Gap, timeline};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::show_duration;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::Violation;
+use crate::evidence::{BrokenRule, Contradiction, Disagreement, VersionedOp};
 use crate::run::Run;
-use crate::timing::{BrokenRule, Contradiction, Disagreement, VersionedOp};
 
 /// One violation for each register whose versions contradict each other, the earliest first. Each breaks the guarantee:
 /// the runner applies only the rules that follow from it.
-pub(super) fn violations(workload: &RunSpec, run: &Run) -> Vec<Violation> {
+pub(super) fn violations(workload: &Workload, run: &Run) -> Vec<Violation> {
     let violation = |found: &Contradiction| Violation {
         key: found.key.to_string(),
         anomaly: Anomaly::VersionOrder,
         explanation: explain(workload, found),
     };
-    run.timing.service.store.contradictions.iter().map(violation).collect()
+    run.evidence.contradictions.iter().map(violation).collect()
 }
 
 /// Why the values alone cannot show that the store is correct. A later check of the history sees only those, so a
 /// contradiction is a gap, too.
-pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
-    let store = &run.timing.service.store;
+pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+    let store = &run.evidence;
     let why = match (store.contradictions.first(), &store.disagreement) {
         (Some(Contradiction { key, rule, ops: [first, second] }), _) => format!(
             "the run found a violation in the versions of key {key}, which a check of the values does not see: {} \
@@ -46,11 +46,11 @@ fn meaning(rule: BrokenRule) -> &'static str {
     }
 }
 
-fn name(workload: &RunSpec, node: NodeId) -> &str {
+fn name(workload: &Workload, node: NodeId) -> &str {
     &workload.node_names[usize::from(node)]
 }
 
-fn explain(workload: &RunSpec, Contradiction { key, rule, ops }: &Contradiction) -> Explanation {
+fn explain(workload: &Workload, Contradiction { key, rule, ops }: &Contradiction) -> Explanation {
     let named = || ["A", "B"].into_iter().zip(ops);
     let introduce = |(letter, op): (&str, &VersionedOp)| {
         let VersionedOp { process, value, .. } = op;
@@ -98,7 +98,7 @@ fn function(op: &VersionedOp) -> &'static str {
     if op.is_write { "write" } else { "read" }
 }
 
-fn not_caught_up(workload: &RunSpec, disagreement: &Disagreement) -> String {
+fn not_caught_up(workload: &Workload, disagreement: &Disagreement) -> String {
     let Disagreement { key, versions, unread, waited } = disagreement;
     let waited = show_duration(*waited);
     let names = |nodes: &mut dyn Iterator<Item = NodeId>| {

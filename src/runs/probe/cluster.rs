@@ -3,16 +3,16 @@
 use anyhow::{Context as _, Result};
 use quorate_checker::{Budget, Explanation};
 use quorate_harness::world::WorldKind;
-use quorate_knowledge::workloads::{Expectation, RunSpec, Target};
+use quorate_knowledge::workloads::{Expectation, Target, Workload};
 use quorate_nodes::live::RunPaths;
 
 use super::{Experiment, Failure, Plan, Probed, SEED};
+use crate::evidence::NodeFailure;
 use crate::experiments::{INTERRUPTED, Watch, measure_all};
 use crate::judge::{Judgement, NODE_FAILURE, UNAVAILABLE, found, summarize_with_grounds};
 use crate::record::Recorder;
 use crate::run::{Run, operate, start_world};
 use crate::store::{RunDir, workload_file};
-use crate::timing::NodeFailure;
 
 impl Plan {
     /// Starts a cluster for the experiments, and stops it afterwards. Calls `on_start` when it is ready.
@@ -49,7 +49,7 @@ impl Plan {
             [only] if matches!(workload.target, Target::Installed(_)) => Some(only),
             _ => None,
         };
-        if let Some(failure) = run.timing.service.store.node_failure.take() {
+        if let Some(failure) = run.evidence.node_failure.take() {
             add_node_failure(&mut probed, alone, failure, !run.faults.is_empty());
         }
         if let Some(experiment) = alone {
@@ -81,13 +81,13 @@ fn add_node_failure(
 }
 
 /// Judges the history of an experiment like that of any run. The experiment has only looked for one flaw.
-fn add_findings(probed: &mut Probed, experiment: Experiment, workload: &RunSpec, run: Run) {
-    let store = &run.timing.service.store;
+fn add_findings(probed: &mut Probed, experiment: Experiment, workload: &Workload, run: Run) {
+    let store = &run.evidence;
     if store.lasting_outage.is_none() {
         probed.noticed.clone_from(&store.repeated_errors);
     }
     let has_found_its_flaw = !probed.counterexamples().is_empty();
-    let workload = &RunSpec { expect: Expectation::Promise, ..workload.clone() };
+    let workload = &Workload { expect: Expectation::Promise, ..workload.clone() };
     let (summary, grounds, explanations) = summarize_with_grounds(workload, run, Budget::GENEROUS);
     let is_broken = summary.judgement == Judgement::Broken;
     if !is_broken && summary.as_expected != Some(false) {

@@ -6,7 +6,7 @@ use quorate_harness::simulator::Detail;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_platform::memory::MIB;
 
 use super::{Progress, Stage, simulate_with};
@@ -37,18 +37,18 @@ pub struct Extent {
 
 impl Extent {
     /// No run of the workload gets further.
-    pub fn at_most(workload: &RunSpec) -> Self {
+    pub fn at_most(workload: &Workload) -> Self {
         Self { ops: workload.clients.ops, time: workload.clients.time_limit }
     }
 
     /// How far a run gets at its rate; `None` if it has none.
-    pub fn by_rate(workload: &RunSpec) -> Option<Self> {
+    pub fn by_rate(workload: &Workload) -> Option<Self> {
         let (Pace::Fixed(interval) | Pace::Poisson(interval)) = workload.clients.pace?;
         Self { ops: 1, time: interval }.continued(workload)
     }
 
     /// How far a simulated run gets, judging by its beginning; `None` if that tells nothing.
-    pub fn by_sample(workload: &RunSpec, seed: Seed) -> Option<Self> {
+    pub fn by_sample(workload: &Workload, seed: Seed) -> Option<Self> {
         // All clients begin at once, so their first operations take no time.
         let ops = (20 * u64::from(workload.clients.count)).max(20_000);
         let mut sample = Self { ops: 0, time: 0 };
@@ -65,7 +65,7 @@ impl Extent {
     }
 
     /// Continues at the same pace until the operations or the time are used up.
-    fn continued(self, workload: &RunSpec) -> Option<Self> {
+    fn continued(self, workload: &Workload) -> Option<Self> {
         let most = Self::at_most(workload);
         let scaled = |value: u64, to: u64, from: u64| {
             let scaled = (u128::from(value) * u128::from(to)).checked_div(from.into())?;
@@ -78,13 +78,13 @@ impl Extent {
     }
 
     /// About how many faults are injected.
-    pub fn faults(self, workload: &RunSpec) -> u64 {
+    pub fn faults(self, workload: &Workload) -> u64 {
         let cycles = workload.nemesis.iter().map(|fault| fault.interval + fault.duration);
         cycles.map(|cycle| self.time / cycle.max(1)).fold(0, u64::saturating_add)
     }
 
     /// About the most memory that the run, its check and its report take.
-    pub fn bytes(self, workload: &RunSpec) -> u64 {
+    pub fn bytes(self, workload: &Workload) -> u64 {
         let settings = workload.clients.registers;
         let (each, retired) = match (settings.object, settings.ops_per_key) {
             (Object::Register, Some(most)) => {
@@ -103,7 +103,7 @@ impl Extent {
 }
 
 /// Refuses a runbook whose run would go on for long, and then could not pass. `explain` answers for it at once.
-pub fn ensure_runbook_ends(workload: &RunSpec) -> Result<(), String> {
+pub fn ensure_runbook_ends(workload: &Workload) -> Result<(), String> {
     const DAY: Nanos = 24 * 3600 * SECOND;
     let steps = || workload.runbook().into_iter().flat_map(|runbook| &runbook.steps);
     let total: Nanos = steps().map(|step| step.duration).sum();
@@ -149,7 +149,7 @@ pub enum Cut {
 
 /// Watches the progress of a run.
 pub struct Bounds<'w> {
-    workload: &'w RunSpec,
+    workload: &'w Workload,
     bytes_most: Option<u64>,
     stage_most: Option<Nanos>,
     /// The current stage, and when it was first seen.
@@ -158,7 +158,7 @@ pub struct Bounds<'w> {
 
 impl<'w> Bounds<'w> {
     /// Bounds the memory of a run to `bytes`, and each of its stages to `time_limit` and the [`GRACE`].
-    pub fn new(workload: &'w RunSpec, bytes: Option<u64>, time_limit: Option<Nanos>) -> Self {
+    pub fn new(workload: &'w Workload, bytes: Option<u64>, time_limit: Option<Nanos>) -> Self {
         let stage_most = time_limit.map(|limit| limit.saturating_add(GRACE));
         Self { workload, bytes_most: bytes, stage_most, stage: None }
     }
@@ -192,10 +192,8 @@ mod tests {
 
     use super::*;
 
-    fn workload(text: &str) -> RunSpec {
-        File::parse(Path::new("w.toml"), text)
-            .and_then(|file| file.to_simulated_spec())
-            .expect("it is valid")
+    fn workload(text: &str) -> Workload {
+        File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve()).expect("it is valid")
     }
 
     fn at(stage: Stage, ops: u64, now: Nanos) -> Progress {

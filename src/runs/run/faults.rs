@@ -1,7 +1,9 @@
 //! Injects faults, and knows when each was active and whether it was seen to take effect. Runs and benchmarks both
 //! inject theirs here.
 
-use quorate_harness::nemesis::{COUNTED_KINDS, Change, Directions, Fault, FaultKind, StoreEvent};
+use quorate_harness::nemesis::{
+    COUNTED_KINDS, Directions, Fault, FaultAction, FaultKind, StoreEvent,
+};
 use quorate_harness::protocol::NodeSet;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
@@ -44,7 +46,7 @@ struct Active {
 impl Active {
     /// A node that was removed is back whether or not it joins with its data.
     fn is_ended_by(&self, end: &Fault) -> bool {
-        let is_join = matches!(end.change, Change::Event(StoreEvent::Join { .. }));
+        let is_join = matches!(end.change, FaultAction::Event(StoreEvent::Join { .. }));
         self.undo == *end
             || is_join && self.undo.kind == end.kind && self.undo.change.down() == end.change.down()
     }
@@ -97,12 +99,14 @@ impl Faults {
         &mut self,
         world: &mut (impl World + ?Sized),
         [end, next]: [&Fault; 2],
-        change: &Change,
+        change: &FaultAction,
     ) -> Applied {
         let applied = Applied { changed: world.apply(change), at: world.now() };
         // Taking a part of a fault back has no effect that could be confirmed.
-        let old =
-            self.on.iter().find(|active| active.undo == *end && matches!(change, Change::Heal(_)));
+        let old = self
+            .on
+            .iter()
+            .find(|active| active.undo == *end && matches!(change, FaultAction::Heal(_)));
         let number = old.map_or(self.applied, |active| active.injected.number);
         self.record(end, applied.at);
         self.record(next, applied.at);
@@ -166,7 +170,7 @@ impl Faults {
     }
 
     /// The end of the active fault that `change` undoes.
-    pub(super) fn end_by(&self, change: &Change) -> Option<Fault> {
+    pub(super) fn end_by(&self, change: &FaultAction) -> Option<Fault> {
         self.on
             .iter()
             .find(|active| active.undo.change == *change)
@@ -213,14 +217,14 @@ mod tests {
 
     #[test]
     fn a_fault_counts_if_it_changes_something_and_the_world_confirms_it() {
-        let workload = File::standard().to_simulated_spec().expect("it is valid");
+        let workload = File::standard().resolve().expect("it is valid");
         let mut world = Simulation::new(workload.config, &workload.sim, Seed(1));
         let pause = |node| Fault {
             directions: Directions::NONE,
             kind: &FaultKind::PAUSE,
             targets: Targets::One,
             is_end: false,
-            change: Change::Pause(vec![node]),
+            change: FaultAction::Pause(vec![node]),
         };
         let counts = |windows: Windows| (windows.confirmed.len(), windows.unconfirmed.len());
         let mut faults = Faults::default();

@@ -1,17 +1,16 @@
 //! Searches the logs of the nodes for lines that the workload forbids.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::cluster::own_server::Additions;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::{LOGS, TIMED_KILL, file_name};
 
 use super::Run;
+use crate::evidence::ForbiddenLine;
 use crate::support::fit::fit_line;
 use crate::support::lines::lines;
-use crate::timing::ForbiddenLine;
 
 /// The lines of context. A stack trace follows its message.
 const BEFORE: usize = 3;
@@ -19,12 +18,12 @@ const AFTER: usize = 6;
 
 impl Run {
     /// Adds what the logs in the directory of the run have, from the first start of each node on.
-    pub(crate) fn search_logs(&mut self, workload: &RunSpec, dir: &Path) {
+    pub(crate) fn search_logs(&mut self, workload: &Workload, dir: &Path) {
         let Some(server) = workload.own_server().filter(|server| server.additions.forbids_lines())
         else {
             return;
         };
-        let mut found = SortedMap::new();
+        let mut found = BTreeMap::new();
         for id in 0..workload.config.n {
             let node = file_name(&workload.node_names, id);
             search(
@@ -34,7 +33,7 @@ impl Run {
                 &mut found,
             );
         }
-        self.timing.service.store.forbidden_lines = found.into_values().collect();
+        self.evidence.forbidden_lines = found.into_values().collect();
     }
 }
 
@@ -43,7 +42,7 @@ fn search(
     additions: &Additions,
     node: &str,
     log: impl Iterator<Item = String>,
-    found: &mut SortedMap<usize, ForbiddenLine>,
+    found: &mut BTreeMap<usize, ForbiddenLine>,
 ) {
     let mut recent = VecDeque::new();
     for (number, line) in (1..).zip(log) {
@@ -86,7 +85,7 @@ mod tests {
     #[test]
     fn each_match_is_counted_and_the_first_has_the_lines_around_it() {
         let text = "[server]\nstart = 's'\nport = 1\nclient = 'c'\nforbidden_logs = ['assert(x)', 'lost [0-9]+']";
-        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap();
         let samples = [
             ("ok", None),
             ("lost none", None),
@@ -97,7 +96,7 @@ mod tests {
             let rng = &mut Seed(seed).fork("log");
             let log: Vec<_> = (0..seed % 20).map(|_| *samples.choose(rng).unwrap()).collect();
             let (mut found, lines) =
-                (SortedMap::new(), log.iter().map(|(line, _)| (*line).to_owned()));
+                (BTreeMap::new(), log.iter().map(|(line, _)| (*line).to_owned()));
             search(&workload.own_server().unwrap().additions, "n1", lines, &mut found);
             for pattern in 0..2 {
                 let matches: Vec<usize> =

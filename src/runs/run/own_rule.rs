@@ -1,23 +1,23 @@
 //! Lets a command of the user judge the finished history. `docs/reference/your-store.md` has the protocol.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, Read as _, Seek as _};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_knowledge::cluster::own_server::OwnRule;
 use quorate_knowledge::cluster::secrets::Secrets;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::{LOGS, RunPaths};
 use quorate_platform::process::{Process, Supervisor};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::Run;
+use crate::evidence::RuleAnswer;
 use crate::support::fit::fit_line;
 use crate::support::lines::lines;
-use crate::timing::RuleAnswer;
 
 /// The file of a run with all that the command has printed.
 pub(crate) const RULE_LOG: &str = "rule.log";
@@ -33,7 +33,7 @@ struct Printed {
     reason: Option<String>,
     /// The `index` of an event of each.
     #[serde(default)]
-    operations: SortedSet<u64>,
+    operations: BTreeSet<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize)]
@@ -46,10 +46,10 @@ enum Verdict {
 
 impl Run {
     /// Adds the answer of the rule to a run whose history is complete in its directory.
-    pub(crate) fn ask_rule(&mut self, workload: &RunSpec, paths: &RunPaths) {
+    pub(crate) fn ask_rule(&mut self, workload: &Workload, paths: &RunPaths) {
         let Some((rule, real)) = workload.own_rule().zip(workload.real()) else { return };
         let dir = &paths.dir;
-        let store = &mut self.timing.service.store;
+        let store = &mut self.evidence;
         // It would take missing final operations for lost data.
         store.rule = Some(if self.stopped_at.is_some() {
             RuleAnswer::Unknown("the rule was not asked, since the run was stopped".to_owned())
@@ -151,12 +151,9 @@ fn answer(
 }
 
 /// The operations that have an event with one of these indices, one in each line.
-fn cited(
-    indices: &SortedSet<u64>,
-    history: impl Iterator<Item = String>,
-) -> Result<String, String> {
+fn cited(indices: &BTreeSet<u64>, history: impl Iterator<Item = String>) -> Result<String, String> {
     let (mut open, mut shown, mut missing) =
-        (SortedMap::<u64, Json>::new(), Vec::new(), indices.clone());
+        (BTreeMap::<u64, Json>::new(), Vec::new(), indices.clone());
     let is_cited =
         |event: &Json| event["index"].as_u64().is_some_and(|index| indices.contains(&index));
     for event in history.filter_map(|line| serde_json::from_str::<Json>(&line).ok()) {

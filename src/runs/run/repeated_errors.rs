@@ -2,15 +2,14 @@
 //! passed, they may be the only trace of a node that is stuck.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::support::wording::list;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::{LEADER, LogLine, MERGED_LOG, NEMESIS};
 
 use super::{FaultWindow, Run};
@@ -31,13 +30,13 @@ const QUOTE_MAX: usize = 240;
 /// The lines with one template.
 #[derive(Default)]
 struct Repeated {
-    by_node: SortedMap<String, u64>,
+    by_node: BTreeMap<String, u64>,
     last: String,
 }
 
 impl Run {
     /// Adds what the merged log in the directory of the run has.
-    pub(crate) fn read_repeated_errors(&mut self, workload: &RunSpec, dir: &Path) {
+    pub(crate) fn read_repeated_errors(&mut self, workload: &Workload, dir: &Path) {
         let service = &mut self.timing.service;
         let scale = workload.real().and_then(|real| real.system.internals.campaign);
         let restart = scale.map_or(1, |scale| scale.slowness) * SECOND;
@@ -53,17 +52,17 @@ impl Run {
         let is_quiet = |at: Nanos| at >= from && !disturbed.iter().any(|time| time.contains(&at));
         let has_silent_nodes = self.final_reads.iter().any(|reads| !reads.silent_nodes.is_empty());
         // Healthy nodes repeat warnings, too.
-        let is_unwell = has_silent_nodes || service.store.lasting_outage.is_some();
+        let is_unwell = has_silent_nodes || self.evidence.lasting_outage.is_some();
         let least = if is_unwell { Level::Warning } else { Level::Error };
         let when = if disturbed.is_empty() { "without any fault" } else { "after the last fault" };
-        service.store.repeated_errors =
+        self.evidence.repeated_errors =
             clauses(lines(&dir.join(MERGED_LOG)), &is_quiet, least, when);
         // A node that hangs may have said why once, during the fault.
-        if let Some(outage) = service.store.lasting_outage {
+        if let Some(outage) = self.evidence.lasting_outage {
             let names: Vec<&str> =
                 outage.nodes.iter().map(|node| &*workload.node_names[usize::from(node)]).collect();
-            if service.store.repeated_errors.is_empty() {
-                service.store.repeated_errors = last_errors(lines(&dir.join(MERGED_LOG)), &names);
+            if self.evidence.repeated_errors.is_empty() {
+                self.evidence.repeated_errors = last_errors(lines(&dir.join(MERGED_LOG)), &names);
             }
         }
     }
@@ -75,7 +74,7 @@ fn quoted(line: &str) -> String {
 
 /// The last error of each node, first those of the `silent` ones. Another node may be what they wait for.
 fn last_errors(log: impl Iterator<Item = String>, silent: &[&str]) -> Vec<String> {
-    let mut last = SortedMap::<(bool, String), String>::new();
+    let mut last = BTreeMap::<(bool, String), String>::new();
     for line in log {
         if let Some(LogLine { at: Some(_), source, text }) = LogLine::parse(&line)
             && ![NEMESIS, LEADER].contains(&source)
@@ -96,7 +95,7 @@ fn clauses(
     least: Level,
     when: &str,
 ) -> Vec<String> {
-    let mut all = SortedMap::<(Level, String), Repeated>::new();
+    let mut all = BTreeMap::<(Level, String), Repeated>::new();
     for line in log {
         let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else { continue };
         // The frames of a stack trace belong to the line before them.
@@ -114,10 +113,10 @@ fn clauses(
     let total = |repeated: &Repeated| repeated.by_node.values().sum::<u64>();
     let mut all: Vec<_> = all.into_iter().collect();
     all.retain(|(_, repeated)| repeated.by_node.values().any(|count| *count >= REPEATS_MIN));
-    all.stable_sort_by_key(|((level, _), repeated)| (*level, Reverse(total(repeated))));
+    all.sort_by_key(|((level, _), repeated)| (*level, Reverse(total(repeated))));
     let mut clauses = Vec::new();
     for (_, repeated) in all.iter().take(ERRORS_MAX) {
-        let nodes: SortedSet<&str> = repeated.by_node.keys().map(String::as_str).collect();
+        let nodes: BTreeSet<&str> = repeated.by_node.keys().map(String::as_str).collect();
         clauses.push(format!(
             "{} was logged {} times by {} {when}",
             quoted(&repeated.last),

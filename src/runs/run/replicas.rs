@@ -5,7 +5,7 @@ use quorate_harness::protocol::responders::Responders;
 use quorate_harness::world::request_id;
 use rustc_hash::FxHashMap;
 
-use crate::timing::{Replicas, ReplicasByCall};
+use crate::evidence::{Replicas, ReplicasByCall};
 
 /// Each process numbers its requests, so the order of its operations identifies them.
 pub(super) fn of_simulation(history: &History, responders: &Responders) -> ReplicasByCall {

@@ -39,22 +39,22 @@ pub(crate) use load::{
 };
 pub(super) use notices::send_notices;
 pub(super) use operator::hand_to;
-pub(crate) use simulated::SimulatedRun;
+pub use simulated::SimulatedRun;
 
 use std::ops::{ControlFlow, DerefMut};
 use std::sync::Arc;
 
 use quorate_checker::EventKind;
-use quorate_harness::client::Operation;
+use quorate_harness::client::{Action, Operation};
 use quorate_harness::generator::{Context, Generator, Next, Registers};
 use quorate_harness::nemesis::Nemesis;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::rng::{Rng, Seed};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::world::{Completion, World};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
-use self::clients::{Clients, Worker};
+use self::clients::{ClientStates, Worker};
 use self::evidence::Evidence;
 use self::real::RealChecks;
 use self::supervision::Supervision;
@@ -78,13 +78,13 @@ impl<W: DerefMut<Target: World>> AnyWorld for W {}
 /// A run in progress.
 #[derive(Clone)]
 pub(super) struct Runner<'f, W> {
-    workload: Arc<RunSpec>,
+    workload: Arc<Workload>,
     /// The cluster.
     world: W,
     /// Decides which client begins which operation, and when.
     generator: Generator,
     generator_rng: Rng,
-    clients: Clients,
+    clients: ClientStates,
     /// Decides which fault begins or ends, and when.
     nemesis: Nemesis,
     /// The faults so far.
@@ -97,7 +97,7 @@ pub(super) struct Runner<'f, W> {
 }
 
 impl<'f, W: AnyWorld> Runner<'f, W> {
-    pub(super) fn new(workload: &RunSpec, seed: Seed, world: W, recorder: Recorder<'f>) -> Self {
+    pub(super) fn new(workload: &Workload, seed: Seed, world: W, recorder: Recorder<'f>) -> Self {
         let clients = &workload.clients;
         let mut generator = Generator::Registers(
             Registers::new(clients.registers)
@@ -111,7 +111,7 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
             workload: Arc::new(workload.clone()),
             generator: generator.limit(clients.ops).time_limit(clients.time_limit),
             generator_rng: seed.fork("generator"),
-            clients: Clients::new(workload),
+            clients: ClientStates::new(workload),
             nemesis: Nemesis::new(&workload.nemesis, &workload.config, seed),
             faults: Faults::default(),
             recorder: recorder.beginning_at(world.origin()).of(clients.registers.object),
@@ -190,7 +190,7 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         let drawn = self.own_instead_of(drawn);
         let mut operation = self.clients.adapt(worker, drawn);
         if let Some(once) = &mut self.evidence.written_once
-            && operation.action.as_own().is_none()
+            && !matches!(operation.action, Action::Own { .. })
             && once.takes(worker, operation.action, now, self.clients.ops)
         {
             operation.key = self.generator.take_key();
@@ -214,7 +214,7 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         self.clients.workers[worker as usize] =
             Worker { process, node, operation, due, begun, call };
         real::name_node(self, node);
-        if operation.action.as_own().is_some() {
+        if let Action::Own { .. } = operation.action {
             self.record_own(begun, process, operation, None)?;
         } else {
             self.evidence.note_invocation(worker, operation);

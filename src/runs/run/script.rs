@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use quorate_checker::Verdict;
 use quorate_harness::client::{Operation, classify};
-use quorate_harness::nemesis::{Change, Directions, Fault, FaultKind, Targets};
+use quorate_harness::nemesis::{Directions, Fault, FaultAction, FaultKind, Targets};
 use quorate_harness::scheduler::{Script, ScriptRun, Step, TakenStep};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::Recording;
 use quorate_harness::world::Completion;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::faults::Faults;
 use super::{NodeAssignment, ResponseCounts, Run};
@@ -20,7 +19,7 @@ use crate::timing::Timing;
 
 /// Runs a script. The result does not depend on a seed.
 pub(super) fn perform(
-    workload: &RunSpec,
+    workload: &Workload,
     script: &Script,
     recorder: Recorder<'_>,
 ) -> Result<Run, RecordError> {
@@ -38,11 +37,11 @@ pub(super) fn perform(
 }
 
 fn record(
-    workload: &RunSpec,
+    workload: &Workload,
     script_run: &ScriptRun,
     mut recorder: Recorder<'_>,
 ) -> Result<Run, RecordError> {
-    let mut under_way: SortedMap<u32, (Operation, Nanos)> = SortedMap::new();
+    let mut under_way: BTreeMap<u32, (Operation, Nanos)> = BTreeMap::new();
     let (mut faults, mut asked) = (Faults::default(), BTreeMap::new());
     for TakenStep { at, step, completions } in &script_run.steps {
         if let Step::Begin { process, operation, node } | Step::Ask { process, operation, node } =
@@ -76,6 +75,7 @@ fn record(
         final_reads: None,
         recovery: None,
         timing: Timing::default(),
+        evidence: crate::evidence::StoreEvidence::default(),
         seen: ResponseCounts::default(),
         stopped_at: None,
         trace: Some(Recording::of_script(script_run)),
@@ -88,12 +88,12 @@ fn fault_of(step: &Step, faults: &Faults) -> Option<Fault> {
     let (kind, is_end, change) = match step {
         Step::Crash { node, lose_unsynced } => {
             let (nodes, lose_unsynced) = (vec![*node], *lose_unsynced);
-            (&FaultKind::CRASH, false, Change::Kill { nodes, lose_unsynced })
+            (&FaultKind::CRASH, false, FaultAction::Kill { nodes, lose_unsynced })
         }
-        Step::Wipe { node } => (&FaultKind::WIPE, false, Change::Wipe(vec![*node])),
-        Step::Restart { node } => return faults.end_by(&Change::Start(vec![*node])),
+        Step::Wipe { node } => (&FaultKind::WIPE, false, FaultAction::Wipe(vec![*node])),
+        Step::Restart { node } => return faults.end_by(&FaultAction::Start(vec![*node])),
         Step::SetClock { node, offset } => {
-            (&FaultKind::CLOCK_SKEW, *offset == 0, Change::SetClocks(vec![(*node, *offset)]))
+            (&FaultKind::CLOCK_SKEW, *offset == 0, FaultAction::SetClocks(vec![(*node, *offset)]))
         }
         _ => return None,
     };

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail, ensure};
-use quorate_harness::support::sort::StableSort as _;
 
 use crate::store::RunDir;
 
@@ -58,7 +57,7 @@ fn of_clients(path: &Path) -> io::Result<Option<File>> {
     if files.is_empty() {
         return Ok(None);
     }
-    files.stable_sort();
+    files.sort();
     let mut joined = tempfile::tempfile()?;
     for file in files {
         io::copy(&mut File::open(file)?, &mut joined)?;
@@ -117,7 +116,7 @@ fn in_directory(directory: &Path) -> Result<PathBuf> {
         let is_table = |path: &PathBuf| TABLES.iter().any(|end| unzipped(path).ends_with(end));
         found.extend(files.into_iter().filter(is_table));
     }
-    found.stable_sort();
+    found.sort();
     let named = NAMES.iter().find_map(|name| found.iter().find(|path| unzipped(path) == *name));
     match (named, &found[..]) {
         (Some(path), _) | (None, [path]) => Ok(path.clone()),

@@ -1,8 +1,8 @@
 //! Reads the events of a history file, on all cores if the file is large.
 
 pub mod client_logs;
-mod earlier;
 mod guard;
+mod in_order;
 mod input;
 
 use std::fs::{self, File};
@@ -18,8 +18,8 @@ use quorate_checker::{
     ReadOptions, Reader, Syntax, by_time,
 };
 
-use self::earlier::InOrder;
 use self::guard::{Guard, Guarded};
+use self::in_order::InOrder;
 use self::input::open;
 use crate::trace::Trace;
 

@@ -4,19 +4,25 @@ use std::io;
 use std::path::Path;
 
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{CLUSTER_TABLES, RunSpec};
+use quorate_knowledge::workloads::{CLUSTER_TABLES, Workload};
 
 /// The text to store. `quorate run` uses its seed by default.
-pub fn text(workload: &RunSpec, seed: Option<Seed>) -> String {
-    seed.map_or_else(|| workload.to_toml(), |seed| workload.to_toml_with_seed(seed))
+pub fn text(workload: &Workload, seed: Option<Seed>) -> String {
+    let fields = seed.map_or_else(|| fields(workload), |seed| workload.to_toml_with_seed(seed));
+    format!("version = {}\n{fields}", quorate_stored::workload::VERSION)
 }
 
-pub(crate) fn write(path: &Path, workload: &RunSpec) -> io::Result<()> {
-    std::fs::write(path, workload.to_toml())
+/// The text without the version of its format, so that it is the same in every release that has the same fields.
+pub(crate) fn fields(workload: &Workload) -> String {
+    workload.to_toml()
+}
+
+pub(crate) fn write(path: &Path, workload: &Workload) -> io::Result<()> {
+    std::fs::write(path, text(workload, None))
 }
 
 /// The tables that a saved finding stores of the search which found it.
-pub(crate) fn load_and_faults(workload: &RunSpec) -> toml::Table {
+pub(crate) fn load_and_faults(workload: &Workload) -> toml::Table {
     let mut tables: toml::Table =
         workload.to_toml().parse().expect("a workload is written as TOML");
     tables.retain(|name, value| !value.is_str() && !CLUSTER_TABLES.contains(&name));

@@ -3,6 +3,7 @@
 pub(crate) mod digest;
 pub mod extra;
 pub mod fit;
+pub mod json;
 pub(crate) mod lines;
 pub(crate) mod log_level;
 pub(crate) mod log_template;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use quorate_harness::program::Interface;
-use quorate_knowledge::workloads::{RunSpec, Target};
+use quorate_knowledge::workloads::{Target, Workload};
 use quorate_platform::memory::Memory;
 use quorate_platform::os::kernel_file;
 
@@ -140,7 +140,7 @@ pub(crate) fn start_each<Job: Sync, Done: Send>(
 }
 
 /// Whether a process can run several clusters of a workload at once. Others might share addresses or files.
-pub fn can_run_in_parallel(workload: &RunSpec) -> bool {
+pub fn can_run_in_parallel(workload: &Workload) -> bool {
     let is_maelstrom = workload
         .program()
         .is_some_and(|program| matches!(program.interface, Interface::Maelstrom(_)));
@@ -148,7 +148,7 @@ pub fn can_run_in_parallel(workload: &RunSpec) -> bool {
 }
 
 /// The cores that a cluster of a real system needs; `None` unless its clusters are known to keep to their namespaces.
-pub fn cores_per_cluster(workload: &RunSpec) -> Option<usize> {
+pub fn cores_per_cluster(workload: &Workload) -> Option<usize> {
     let Target::Installed(choice) = &workload.target else { return None };
     Some(choice.system.internals.campaign?.cores)
 }

@@ -15,7 +15,6 @@ pub const FULL: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("QUORATE_CO
 static COMMIT_OF_PROGRAM: OnceLock<&str> = OnceLock::new();
 
 /// Tells the library the commit of the program `quorate`. Other programs do not need this.
-#[doc(hidden)]
 pub fn set_commit(commit: &'static str) {
     COMMIT_OF_PROGRAM.get_or_init(|| commit);
 }

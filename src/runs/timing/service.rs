@@ -7,12 +7,10 @@ use std::ops::Range;
 use quorate_harness::client::{KnownError, Response};
 use quorate_harness::nemesis::Directions;
 use quorate_harness::protocol::{NodeId, NodeSet};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::Failovers;
 
 use super::stalls::Stalls;
-use super::store::StoreEvidence;
 
 /// Numbers of operations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -61,8 +59,6 @@ pub struct Service {
     pub(crate) void: BTreeMap<&'static str, u64>,
     /// The directions of the faults that had some, by their kinds and the times at which they began.
     pub(crate) directed_faults: BTreeMap<(&'static str, Nanos), Directions>,
-    /// What the responses showed besides values.
-    pub store: StoreEvidence,
     /// Whether the nodes were processes, so that the history names the node of each operation.
     pub(crate) has_real_nodes: bool,
     /// What became of the leader while clients drew operations.
@@ -79,7 +75,7 @@ pub struct Service {
 
 fn by_frequency(counts: &BTreeMap<&'static str, u64>) -> Vec<(&'static str, u64)> {
     let mut all: Vec<_> = counts.iter().map(|(text, count)| (*text, *count)).collect();
-    all.stable_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     all
 }
 

@@ -1,14 +1,15 @@
 //! Clock offsets of nodes, from the nemesis events of a history.
 
+use std::collections::BTreeMap;
+
 use quorate_checker::{Datum, Event};
-use quorate_harness::support::sorted::SortedMap;
 
 use crate::support::fit::fit;
 
 #[derive(Debug, Default)]
 pub struct Clocks {
     /// For each node, when its clock was set and to which offset, both in nanoseconds.
-    nodes: SortedMap<String, Vec<(i64, i64)>>,
+    nodes: BTreeMap<String, Vec<(i64, i64)>>,
 }
 
 impl Clocks {

@@ -2,7 +2,6 @@
 
 use quorate_checker::{Datum, Event, EventKind};
 use quorate_harness::nemesis::{FaultKind, targets_in_words};
-use quorate_harness::support::sort::StableSort as _;
 
 use super::shown;
 use crate::support::fit::{fit, fit_line};
@@ -119,7 +118,7 @@ impl Faults {
                 )
             })
             .collect();
-        spans.stable_sort_by_key(|(span, _)| span.from);
+        spans.sort_by_key(|(span, _)| span.from);
         spans
     }
 }

@@ -3,13 +3,12 @@
 mod clocks;
 mod faults;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use quorate_checker::{
     Datum, Event, EventKind, KeyResult, Outcome, Process, ReadError, Value, Verdict,
 };
 use quorate_harness::protocol::NODE_COUNT_MAX;
-use quorate_harness::support::sorted::SortedMap;
 use rustc_hash::FxHashMap;
 
 use self::clocks::Clocks;
@@ -55,21 +54,16 @@ pub struct Trace {
     /// All faults, in the order of their beginnings.
     pub faults: Vec<FaultSpan>,
     /// The targets of each fault, in words.
-    #[doc(hidden)]
     pub fault_targets: Vec<String>,
     /// The nodes that operations name.
     nodes: Vec<String>,
     /// The node of each operation, as an index into `nodes`, or [`NONE`]. Empty until an operation names one.
-    #[doc(hidden)]
     pub operation_nodes: Vec<u32>,
     /// The wall-clock time at which the history begins, if its first event says so.
-    #[doc(hidden)]
     pub origin: Option<String>,
     /// Clock offsets of the nodes.
-    #[doc(hidden)]
     pub clocks: Clocks,
     /// The time in which the clients waited for the cluster to settle, before their final reads.
-    #[doc(hidden)]
     pub pause: Option<[i64; 2]>,
     /// Whether times are in nanoseconds. If some event has no time, they are positions of events.
     pub has_times: bool,
@@ -98,13 +92,11 @@ impl Trace {
         self.operations.binary_search_by_key(&call, |operation| operation.call).ok()
     }
 
-    #[doc(hidden)]
     pub fn node_names(&self) -> &[String] {
         &self.nodes
     }
 
     /// The node of the operation with this index, if it names one.
-    #[doc(hidden)]
     pub fn node_of(&self, operation: usize) -> Option<&str> {
         self.nodes.get(*self.operation_nodes.get(operation)? as usize).map(String::as_str)
     }
@@ -126,7 +118,7 @@ pub struct Builder {
     last_of_client: Option<i64>,
     /// Positions of the completions; `None` for pending operations.
     ends: Vec<Option<u32>>,
-    open: SortedMap<u32, usize>,
+    open: BTreeMap<u32, usize>,
     process_numbers: FxHashMap<u32, u32>,
     lane_count: u32,
     /// Lanes of retired processes, in the order in which they became free.

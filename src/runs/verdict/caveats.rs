@@ -2,10 +2,10 @@
 
 use quorate_harness::client::Action;
 use quorate_harness::protocol::Object;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::counted;
-use quorate_knowledge::workloads::{Caveats, Expectation, Experiments, NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{Caveats, Expectation, Experiments, NamedAnomaly, Workload};
 
+use crate::evidence::StoreEvidence;
 use crate::experiments::LONGER_FAULTS;
 use crate::judge::{Grounds, Judged};
 use crate::siblings;
@@ -32,8 +32,9 @@ pub(crate) fn is_missed_fault(gap: &str) -> bool {
 }
 
 pub fn caveats_of_run(
-    workload: &RunSpec,
+    workload: &Workload,
     timing: &Timing,
+    evidence: &StoreEvidence,
     result: &Judged,
     grounds: Option<&Grounds>,
 ) -> Caveats {
@@ -41,7 +42,7 @@ pub fn caveats_of_run(
     let mut anomalies = NamedAnomaly::names(
         result.violations.iter().map(|found| result.symptoms.anomaly_on(&found.key, found.anomaly)),
     );
-    anomalies.stable_sort();
+    anomalies.sort_unstable();
     if !anomalies.is_empty() {
         caveats.found.push(anomalies.join(", "));
     }
@@ -54,17 +55,17 @@ pub fn caveats_of_run(
     caveats.found.extend(
         grounds.iter().flat_map(|grounds| &grounds.defects).map(|defect| defect.clause.clone()),
     );
-    caveats.found.extend_from_slice(&service.store.excused_crashes);
+    caveats.found.extend_from_slice(&evidence.excused_crashes);
     // The story of an outage has them already.
-    if service.store.lasting_outage.is_none() {
-        caveats.found.extend_from_slice(&service.store.repeated_errors);
+    if evidence.lasting_outage.is_none() {
+        caveats.found.extend_from_slice(&evidence.repeated_errors);
     }
     caveats.found.extend(result.symptoms.in_words());
-    caveats.found.extend(service.store.missing_writes.map(|missing| missing.to_string()));
+    caveats.found.extend(evidence.missing_writes.map(|missing| missing.to_string()));
     caveats.failures = error_counts(&service.frequent_failures());
     caveats.failures.extend(error_counts(&service.frequent_errors()));
     let refusals =
-        service.store.final_writes.as_ref().map(|writes| writes.refusals(&workload.node_names));
+        evidence.final_writes.as_ref().map(|writes| writes.refusals(&workload.node_names));
     if let Some(refusals) = refusals.filter(|refusals| !refusals.is_empty()) {
         caveats.failures.push(format!("final writes failed through {refusals}"));
     }
@@ -77,21 +78,19 @@ pub fn caveats_of_run(
         caveats.not_tested.push(format!("{kind}: {faults} {WITHOUT_EFFECT}"));
     }
     caveats.not_tested.extend(workload.real().and_then(|real| Tested::of(real).left_out()));
-    let has_kept_its_leader = service.store.has_kept_its_leader
-        || service.failovers.is_some_and(|counts| counts.changes == 0);
+    let has_kept_its_leader =
+        evidence.has_kept_its_leader || service.failovers.is_some_and(|counts| counts.changes == 0);
     if has_kept_its_leader && workload.config.n > 1 && !workload.nemesis.is_empty() {
         caveats.not_tested.push(NO_FAILOVER.to_owned());
     }
     caveats.not_tested.extend(unchecked(workload, result));
-    caveats.not_tested.extend(unaudited(workload, timing, result));
-    caveats.not_tested.extend_from_slice(&service.store.not_tested);
-    if matches!(service.store.siblings, Some(siblings::Verdict::NoneSeen)) {
+    caveats.not_tested.extend(unaudited(workload, evidence, result));
+    caveats.not_tested.extend_from_slice(&evidence.not_tested);
+    if matches!(evidence.siblings, Some(siblings::Verdict::NoneSeen)) {
         caveats.not_tested.push("whether concurrent values are kept: no read returned siblings, and no write had a context".to_owned());
     }
-    if matches!(
-        service.store.siblings,
-        Some(siblings::Verdict::Holds | siblings::Verdict::Violated(_))
-    ) {
+    if matches!(evidence.siblings, Some(siblings::Verdict::Holds | siblings::Verdict::Violated(_)))
+    {
         caveats.assumes.push("for the consistency models, a read returns its latest sibling; every sibling was checked separately".to_owned());
     }
     if workload.fails_on_missing_keys() {
@@ -101,7 +100,7 @@ pub fn caveats_of_run(
 }
 
 /// What the audit of a run has left out.
-fn unaudited(workload: &RunSpec, timing: &Timing, result: &Judged) -> Vec<String> {
+fn unaudited(workload: &Workload, evidence: &StoreEvidence, result: &Judged) -> Vec<String> {
     let mut all = Vec::new();
     let Some(real) = workload.real().filter(|_| workload.lifecycle.audit.is_some()) else {
         return all;
@@ -112,7 +111,7 @@ fn unaudited(workload: &RunSpec, timing: &Timing, result: &Judged) -> Vec<String
     if result.headline.exit_code() == 1 {
         return all;
     }
-    if workload.audit_restarts_nodes() && timing.service.store.restart.is_none() {
+    if workload.audit_restarts_nodes() && evidence.restart.is_none() {
         all.push(NO_RESTART.to_owned());
     }
     let has_silent_node =
@@ -128,7 +127,7 @@ fn unaudited(workload: &RunSpec, timing: &Timing, result: &Judged) -> Vec<String
 }
 
 /// What the history of a run says nothing about.
-fn unchecked(workload: &RunSpec, Judged { evidence, object, .. }: &Judged) -> Vec<String> {
+fn unchecked(workload: &Workload, Judged { evidence, object, .. }: &Judged) -> Vec<String> {
     let mut all = Vec::new();
     if !evidence.failing_nodes.is_empty() {
         let nodes = evidence.failing_nodes.join(", ");

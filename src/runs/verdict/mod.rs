@@ -1,7 +1,6 @@
 //! The result of a run: `verdict.json`, from which all reports are made. `docs/formats.md` describes it.
 
 mod caveats;
-mod earlier;
 mod tested;
 
 pub(crate) use caveats::is_missed_fault;
@@ -14,102 +13,79 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 use quorate_checker::{Anomaly, Decision, Explanation, Finding, Isolation, KeyResult, Verdict};
 use quorate_harness::protocol::{Object, Setting};
-use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::statistics::quantile;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{Failovers, Traffic};
 use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use quorate_knowledge::databases::live::Existing;
-use quorate_knowledge::workloads::{Caveats, Expectation, RunSpec, Target};
+use quorate_knowledge::workloads::{Caveats, Expectation, Target, Workload};
+use quorate_stored::verdict::VERDICT as FORMAT;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::answer::Facts;
-use crate::compat::json::in_verdict;
+use crate::evidence::MissingWrites;
 use crate::judge::{
     DurabilityResult, Evidence, FaultCost, Grounds, Headline, Hierarchy, Judged, Judgement,
     OverallStaleness, Row,
 };
 use crate::store::RunDir;
-use crate::timing::{MissingWrites, Quantiles, Timing};
+use crate::timing::{Quantiles, Timing};
 
 /// The version of `verdict.json`.
-const VERSION: u32 = 2;
-const FORMAT: Format =
-    Format { name: "the verdict of a run", version: VERSION, earlier: earlier::EARLIER };
+const VERSION: u32 = FORMAT.version;
 
 /// The contents of `verdict.json`. Of a history that no run made, fields that only runs have are empty. Fields of type
 /// `Json` are for other programs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct VerdictFile {
-    #[serde(serialize_with = "crate::compat::json::verdict_version")]
     version: u32,
-    #[doc(hidden)]
     pub workload: String,
     seed: Option<Seed>,
-    #[doc(hidden)]
     pub headline: Headline,
-    #[serde(flatten, serialize_with = "in_verdict")]
+    #[serde(flatten)]
     subject: Option<Subject>,
     object: Option<Object>,
-    #[doc(hidden)]
     pub verdict: Option<Verdict>,
-    #[doc(hidden)]
     pub promise: Option<Guarantee>,
     judgement: Option<Judgement>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     in_data_centres: Vec<Json>,
-    #[doc(hidden)]
     pub expected: Option<String>,
     as_expected: Option<bool>,
-    #[serde(serialize_with = "in_verdict")]
-    #[doc(hidden)]
     pub evidence: Evidence,
     /// The numbers of faults that were not seen to take effect, by kind.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     unconfirmed_faults: BTreeMap<String, u64>,
-    #[doc(hidden)]
     pub caveats: Caveats,
     /// What decides or weakens the headline, as every view shows it.
     #[serde(skip_serializing_if = "Facts::is_empty")]
-    #[doc(hidden)]
     pub facts: Facts,
     final_reads: Json,
     recovery: Json,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) durability: Option<DurabilityResult>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[doc(hidden)]
     pub fault_costs: Vec<FaultCost>,
     #[serde(skip_serializing_if = "Option::is_none")]
     leader: Option<Failovers>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    missing_writes: Option<MissingWrites>,
-    #[doc(hidden)]
+    pub(crate) missing_writes: Option<MissingWrites>,
     pub breach: Option<Counterexample>,
     engines: BTreeMap<String, u64>,
     conditions: Option<Vec<ConditionResult>>,
-    #[doc(hidden)]
     pub staleness: Option<StalenessResult>,
-    #[doc(hidden)]
     pub violations: Vec<Violation>,
     /// The number of violations before a page left out some; only in pages.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub violation_count: Option<usize>,
     symptoms: Json,
-    #[doc(hidden)]
     pub duration_ns: Nanos,
-    #[serde(serialize_with = "in_verdict")]
-    #[doc(hidden)]
     pub traffic: BTreeMap<String, u64>,
-    #[doc(hidden)]
-    pub timing: SortedMap<String, Quantiles>,
+    pub timing: BTreeMap<String, Quantiles>,
     interrupted: bool,
 }
 
@@ -186,7 +162,7 @@ pub struct ConditionResult {
     verdict: Verdict,
     /// The number of keys by verdict; `None` for isolation levels.
     #[serde(skip_serializing_if = "Option::is_none")]
-    keys: Option<SortedMap<Verdict, u64>>,
+    keys: Option<BTreeMap<Verdict, u64>>,
     why: Option<String>,
     story: Option<Vec<String>>,
     timeline: Option<String>,
@@ -195,14 +171,11 @@ pub struct ConditionResult {
 /// How stale reads were. Times are in nanoseconds.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct StalenessResult {
-    #[doc(hidden)]
     pub reads: u64,
-    #[doc(hidden)]
     pub stale: u64,
     versions_behind: Spread,
     /// From `least` to `most`.
-    k_atomicity: Option<SortedMap<String, u32>>,
-    #[doc(hidden)]
+    k_atomicity: Option<BTreeMap<String, u32>>,
     pub age_ns: Option<Spread>,
     delta_ns: Option<Nanos>,
     gamma_ns: Option<Nanos>,
@@ -234,7 +207,6 @@ struct Visibility {
 
 impl VerdictFile {
     /// Whether the cluster has failed. A run that did not show its expected anomaly has not.
-    #[doc(hidden)]
     pub fn has_failed(&self) -> bool {
         let is_expected =
             |expect: Expectation| self.expected.as_ref().is_none_or(|name| name == expect.name());
@@ -245,13 +217,12 @@ impl VerdictFile {
     }
 
     /// Whether clients read deleted data.
-    #[doc(hidden)]
     pub fn has_zombie_reads(&self) -> bool {
         self.symptoms.get(quorate_knowledge::workloads::ZOMBIE_READ).is_some()
     }
 
     /// What is known of a run whose history was not checked.
-    pub(crate) fn of_unchecked(workload: &RunSpec, seed: Seed) -> Self {
+    pub(crate) fn of_unchecked(workload: &Workload, seed: Seed) -> Self {
         Self {
             version: VERSION,
             workload: workload.name.clone(),
@@ -320,13 +291,13 @@ impl VerdictFile {
 
     /// Writes it into the directory of its run.
     pub fn save(&self, dir: &RunDir) -> Result<()> {
-        let text = crate::compat::json::to_json(self)?;
+        let text = crate::support::json::to_json(self)?;
         dir.replace("verdict.json", |out| out.write_all(text.as_bytes()))
     }
 
     /// The result of a run. `interrupted` says whether it was stopped early.
     pub(crate) fn of_judged(
-        workload: &RunSpec,
+        workload: &Workload,
         seed: Seed,
         duration: Nanos,
         traffic: Traffic,
@@ -359,14 +330,14 @@ impl VerdictFile {
             as_expected: result.headline.met(),
             evidence: result.evidence.clone(),
             unconfirmed_faults: converted(&timing.service.unconfirmed),
-            caveats: caveats_of_run(workload, timing, result, None),
+            caveats: Caveats::default(),
             facts: Facts::default(),
             final_reads: json!(result.final_reads),
             recovery: json!(result.recovery),
             durability: None,
             fault_costs: Vec::new(),
             leader: timing.service.failovers,
-            missing_writes: timing.service.store.missing_writes,
+            missing_writes: None,
             breach: result.breach.as_ref().map(Into::into),
             engines: counted(result.engines.iter().map(|(engine, count)| (*engine, *count))),
             conditions: (!result.hierarchy.rows.is_empty()).then(|| conditions(&result.hierarchy)),
@@ -388,7 +359,6 @@ impl VerdictFile {
 
     /// The cluster and the seed, such as `abd, N = 3, R = 2, W = 2, seed 7`, or the version of a real system; otherwise
     /// empty.
-    #[doc(hidden)]
     pub fn cluster(&self) -> String {
         if let Some(Subject::System { tested, .. }) = &self.subject {
             return tested.title().unwrap_or_default();
@@ -407,7 +377,6 @@ impl VerdictFile {
 
     /// The database that a workload with this name models. A stored run only records it in names such as
     /// `cassandra RF 3 ONE/ONE` or `etcd 3 nodes`, which campaigns write with hyphens.
-    #[doc(hidden)]
     pub fn modelled_database(workload: &str) -> Option<&'static str> {
         MODELLED_SYSTEMS.iter().map(|system| system.name).find(|name| {
             let words: Vec<&str> =
@@ -418,7 +387,6 @@ impl VerdictFile {
 
     /// Adds the evidence of a violation that the check of the history does not show, such as a crash. Its first line is
     /// its title.
-    #[doc(hidden)]
     pub fn add_evidence(&mut self, evidence: &str) {
         let (title, rest) = evidence.trim().split_once('\n').unwrap_or((evidence.trim(), ""));
         self.breach = Some(Counterexample {
@@ -429,13 +397,11 @@ impl VerdictFile {
     }
 
     /// Moves the violation with this title to the front, if there is one.
-    #[doc(hidden)]
     pub fn begin_with(&mut self, title: &str) {
-        self.violations.stable_sort_by_key(|violation| violation.counterexample.title != title);
+        self.violations.sort_by_key(|violation| violation.counterexample.title != title);
     }
 
     /// All counterexamples, that to the guarantee first.
-    #[doc(hidden)]
     pub fn counterexamples(&self) -> impl Iterator<Item = &Counterexample> {
         let violations = self.violations.iter().map(|violation| &violation.counterexample);
         self.breach.iter().chain(violations)
@@ -456,7 +422,7 @@ fn counted<'a>(names: impl Iterator<Item = (&'a str, u64)>) -> BTreeMap<String, 
 }
 
 impl Subject {
-    fn of(workload: &RunSpec) -> Self {
+    fn of(workload: &Workload) -> Self {
         let config = &workload.config;
         let n = config.n;
         match &workload.target {

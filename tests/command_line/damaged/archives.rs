@@ -14,7 +14,7 @@ fn archive() -> Files {
     for name in ["known", "gone", "fresh"] {
         shell.write(&format!("{name}.toml"), BUGGY);
     }
-    let night = format!("torture known.toml {SMALL} --runs 2 --archive nights --seed-from");
+    let night = format!("torture known.toml {SMALL} --runs 2 --archive nights --seed");
     shell.quorate(&format!("{night} 1")).ends(1);
     shell
         .write("list.toml", format!("[[known]]\nid = \"{}\"\nreason = \"a\"", finding_of("known")));
@@ -59,8 +59,7 @@ fn assert_goes_on(intact: &Files, file: &str, damage: Damage, seed: u64) {
         assert_eq!(regress.code, Some(1), "{what}: {regress:#?}");
     }
 
-    let options =
-        format!("{SMALL} --runs 2 --seed-from 9 --archive nights --known list.toml --json");
+    let options = format!("{SMALL} --runs 2 --seed 9 --archive nights --known list.toml --json");
     let night = shell.quorate(&format!("torture known.toml gone.toml {options}"));
     // A workload that has only lost default values is still the same.
     let is_same = [Damage::LinesLost, Damage::Truncated].contains(&damage)
@@ -145,9 +144,8 @@ mod slow {
     #[test]
     fn failures_that_cannot_be_examined_stop_one_night_and_are_kept() {
         let shell = archive().with(&format!("{KILLED}campaign.json"), Damage::Emptied, 1).shell();
-        let night = format!(
-            "torture gone.toml {SMALL} --runs 1 --seed-from 9 --archive nights --max-size 1kB"
-        );
+        let night =
+            format!("torture gone.toml {SMALL} --runs 1 --seed 9 --archive nights --max-size 1kB");
         // Nights of the same second are ordered by their names, and `killed` would come last.
         std::thread::sleep(std::time::Duration::from_secs(1));
         shell.quorate(&night).ends(2);
@@ -159,9 +157,8 @@ mod slow {
     fn a_summary_that_was_pruned_and_damaged_does_not_block_and_a_newer_one_does() {
         let shell = Shell::new();
         shell.write("w.toml", CORRECT);
-        let night = format!(
-            "torture w.toml {SMALL} --runs 1 --seed-from 1 --archive nights --max-size 1kB"
-        );
+        let night =
+            format!("torture w.toml {SMALL} --runs 1 --seed 1 --archive nights --max-size 1kB");
         shell.quorate(&night).ends(0);
         let mut files = Files::of(&shell.path(""));
         let [summary] = files.below("nights/campaigns/")[..] else { panic!("{files:?}") };

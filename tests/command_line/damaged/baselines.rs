@@ -6,7 +6,7 @@ use std::os::unix::fs::symlink;
 use super::Shell;
 
 pub(super) const COMPARE: &str =
-    "compare --protocol lww --conditions healthy --ops 200 --rate 100 --rounds 3";
+    "compare --protocol lww --nemesis healthy --ops 200 --rate 100 --rounds 3";
 
 mod slow {
     use super::*;
@@ -24,7 +24,7 @@ mod slow {
             assert!(shell.quorate(&slow).ends(1).err.contains("b.json.rejected"));
             assert!(saved() == before && shell.json("b.json.rejected")["cells"].is_array());
         }
-        let endless = "compare --protocol lww --conditions healthy --ops 1000M --time-limit 1ms";
+        let endless = "compare --protocol lww --nemesis healthy --ops 1000M --time-limit 1ms";
         shell.quorate(&format!("{endless} --save b.json")).ends(2);
         assert!(saved() == before && shell.path("b.json.partial").exists());
         let fast = format!("{COMPARE} --latencies fast.csv --baseline b.json");

@@ -51,7 +51,7 @@ impl Drop for Disk {
 }
 
 fn night(seed: u64) -> String {
-    format!("torture w.toml {SMALL} --runs 2 --seed-from {seed} --archive disk/nights")
+    format!("torture w.toml {SMALL} --runs 2 --seed {seed} --archive disk/nights")
 }
 
 mod slow {
@@ -113,7 +113,7 @@ mod slow {
         shell.write("w.toml", BUGGY);
         disk.leave(6);
         let night =
-            format!("torture w.toml {SMALL} --runs 1G --seed-from 1 --archive disk/nights --json");
+            format!("torture w.toml {SMALL} --runs 1G --seed 1 --archive disk/nights --json");
         let full = shell.quorate(&night).ends(1);
         assert!(full.has_new(&finding_of("w")) && full.err.contains(WAY_OUT), "{full:#?}");
         disk.free();
@@ -127,7 +127,7 @@ mod slow {
     fn a_finding_that_could_not_be_printed_is_new_in_the_next_night() {
         let shell = Shell::new();
         let Some(disk) = Disk::mount(&shell) else { return };
-        let night = format!("torture w.toml {SMALL} --runs 1 --seed-from 1 --archive nights");
+        let night = format!("torture w.toml {SMALL} --runs 1 --seed 1 --archive nights");
         shell.write("w.toml", BUGGY);
         disk.leave(0);
         let log = File::create(disk.0.join("log")).expect("an empty file fits");

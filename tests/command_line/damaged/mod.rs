@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use quorate::rng::Seed;
+use quorate_harness::support::rng::Seed;
 use rand::RngExt as _;
 use serde_json::Value;
 

@@ -22,7 +22,6 @@ struct Document {
     closed: Vec<String>,
     repeats: Option<String>,
     unsampled: BTreeMap<String, String>,
-    old: BTreeMap<String, String>,
     meanings: BTreeMap<String, String>,
 }
 
@@ -30,13 +29,6 @@ fn documents() -> Vec<Document> {
     let mut file: BTreeMap<String, Vec<Document>> =
         toml::from_str(include_str!("json.toml")).expect("it is valid");
     file.remove("document").expect("there are documents")
-}
-
-pub(super) fn old_fields() -> Vec<[String; 3]> {
-    let rows = |Document { title, old, .. }| {
-        old.into_iter().map(move |(old, new)| [code(old), codes(new.split(' ')), title.clone()])
-    };
-    documents().into_iter().flat_map(rows).collect()
 }
 
 fn sample(shell: &Shell, run: &str, call: &str) -> Value {
@@ -66,9 +58,6 @@ impl Document {
                 shape.insert(path);
             }
         }
-        for path in self.old.keys() {
-            assert!(shape.remove(path).is_some(), "{title} has no field {path}");
-        }
         for path in &self.closed {
             shape.get(path).unwrap_or_else(|| panic!("{title} has no field {path}")).fields.clear();
         }
@@ -78,8 +67,7 @@ impl Document {
                 .fields
                 .retain(|name, _| !names.contains(name) || self.meanings.contains_key(name));
         }
-        let current = self.old.values().flat_map(|paths| paths.split(' '));
-        for path in self.meanings.keys().map(String::as_str).chain(current) {
+        for path in self.meanings.keys() {
             assert!(shape.get(path).is_some(), "{title} has no field {path}");
         }
         for (path, meaning) in &self.meanings {
@@ -145,7 +133,7 @@ fn the_page_is_current() {
     page.text(
         "This page lists the fields of `--json` and of the [files of a run](../formats.md). They are collected from sample commands, so other \
          options may add fields. So may later releases: ignore the fields that you do not know. A field that does not apply is null or \
-         omitted. Times are in nanoseconds, which are virtual in a simulation. [Old fields](old-names.md#json-fields) are left out.",
+         omitted. Times are in nanoseconds, which are virtual in a simulation.",
     );
     page.text(
         "`a.b` is the field `b` of the object `a`, or of each element if `a` is a list. `*` stands for any name, and `string[]` is a list of \

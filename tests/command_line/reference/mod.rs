@@ -5,7 +5,6 @@ mod errors;
 mod faults;
 mod json;
 mod limits;
-mod old_names;
 mod options;
 mod page;
 mod real_systems;
@@ -46,7 +45,6 @@ fn the_overview_is_current() {
             ["[Errors](errors.md)", "the tables by which clients classify errors"],
             ["[Limits](limits.md)", "a test that exceeds each limit"],
             ["[JSON fields](json.md)", "the output of sample commands"],
-            ["[Old names](old-names.md)", "the tables of renamed settings and values"],
         ],
     );
     page.text(

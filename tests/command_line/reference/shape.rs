@@ -68,9 +68,4 @@ impl Shape {
             .types
             .clear();
     }
-
-    pub(super) fn remove(&mut self, path: &str) -> Option<Self> {
-        let (parent, name) = path.rsplit_once('.').unwrap_or(("", path));
-        self.get(parent)?.fields.remove(name)
-    }
 }

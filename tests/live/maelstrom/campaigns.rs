@@ -57,7 +57,7 @@ fn what_does_not_apply_is_refused_before_any_run() {
     for (command, problem) in [
         ("torture w.toml sim.toml", "w has real nodes, and sim is simulated"),
         ("torture w.toml --ops 5", "--ops does not apply to w"),
-        ("torture sim.toml --run-time 1s", "--duration does not apply to sim"),
+        ("torture sim.toml --duration 1s", "--duration does not apply to sim"),
         ("torture http.toml --jobs 2", "expected --jobs 1"),
         ("calibrate url.toml", "a cluster that already runs"),
         ("calibrate w.toml", "no known bug"),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use quorate::workload::File;
+use quorate_knowledge::workloads::File;
 
 use super::super::attempts::{Attempt, or_miss, until_shown};
 use super::super::left::assert_nothing_runs_in;
@@ -117,7 +117,7 @@ fn a_resolved_workload_resolves_to_itself() {
         file.resolve_to_run().unwrap_or_else(|error| panic!("{error}\n{text}"))
     };
     let workload = resolve(text);
-    let program = workload.program.as_ref().expect("it names one");
+    let program = workload.program().expect("it names one");
     assert_eq!(program.promise().condition.name(), "sequential consistency");
     assert_eq!(resolve(&workload.to_toml()), workload);
 }
@@ -281,7 +281,7 @@ mod slow {
         if !has_python() {
             return;
         }
-        let serializable = "--condition serializable";
+        let serializable = "--consistency serializable";
         for workload in ["txn-list-append", "txn-rw-register"] {
             assert!(headline("transactions.py", workload, "").starts_with("Strict serializable"));
             let old = "transactions.py --local-reads";

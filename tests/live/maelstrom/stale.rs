@@ -108,7 +108,7 @@ mod slow {
         assert!(read("raft.py").contains(check));
         shell.write("raft.py", read("raft.py").replace(check, &mistake));
         shell.write("w.toml", read("raft.toml").replace("workloads/maelstrom/", ""));
-        let call = "torture w.toml --runs 4 --jobs 2 --run-time 20s --shrink-runs 0";
+        let call = "torture w.toml --runs 4 --jobs 2 --duration 20s --shrink-runs 0";
         shell.quorate(call).ends(1);
         let rows = fs::read_to_string(shell.path("torture/rows.jsonl")).expect("it is stored");
         assert!(rows.contains(r#""judgement":"broken""#), "{rows}");

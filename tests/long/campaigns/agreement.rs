@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use quorate::workload::SYSTEMS;
+use quorate_knowledge::databases::MODELLED_SYSTEMS;
 use serde_json::Value;
 
 use crate::size::all_or_each;
@@ -26,7 +26,7 @@ fn items(list: &Value) -> &[Value] {
 fn check(system: &str, required: &[&str]) {
     let (code, recommended) =
         quorate(&[&["recommend", system, "--rf", "3", "--rounds", "2"], required].concat());
-    let load = ["--conditions", "healthy", "--rounds", "2", "--ops", "200"];
+    let load = ["--nemesis", "healthy", "--rounds", "2", "--ops", "200"];
     for settings in items(&recommended["settings"]) {
         let own: Vec<&str> =
             items(&settings["arguments"]).iter().filter_map(Value::as_str).collect();
@@ -41,7 +41,8 @@ fn check(system: &str, required: &[&str]) {
         assert_eq!(row.expect(&about)["unmet"], settings["unmet"], "{about}");
     }
     // Among all levels, `compare` finds settings only if `recommend` does, and never prefers ones that miss more.
-    let settings = SYSTEMS.iter().find(|it| it.name == system).expect("it is listed").settings;
+    let settings =
+        MODELLED_SYSTEMS.iter().find(|it| it.name == system).expect("it is listed").settings;
     let levels = settings.iter().filter(|it| ["read", "write"].contains(&it.option));
     let levels: Vec<String> = levels.map(|it| format!("--{}=every", it.option)).collect();
     let levels: Vec<&str> = levels.iter().map(String::as_str).collect();
@@ -57,7 +58,7 @@ fn check(system: &str, required: &[&str]) {
 /// Each model has a test of its own, because together they can exceed the time limit of a test.
 fn check_all(consistency: &str) {
     let mut cases = Vec::new();
-    for system in SYSTEMS {
+    for system in MODELLED_SYSTEMS {
         for more in ["--failures 1", "--failures 0", "--failures 2 --may-lose-writes"] {
             cases.push((system.name, format!("--consistency {consistency} {more}")));
         }

@@ -1,37 +1,41 @@
 //! Measurements on the simulator agree with theory.
 
-use quorate::campaign::compare::{
-    Backend, Cell, Comparison, ComparisonPlan, FaultScenario, compare, stale_at_most,
-};
-use quorate::latency::Latency;
-use quorate::quorum::{Zone, exponential_order_statistic};
-use quorate::rng::Seed;
-use quorate::time::MILLISECOND;
-use quorate::workload::Workload;
 use quorate_checker::Cancel;
+use quorate_harness::latency::Latency;
+use quorate_harness::quorum::{Zone, exponential_order_statistic};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::MILLISECOND;
+use quorate_knowledge::workloads::Workload;
+use quorate_runs::campaigns::compare::{
+    Backend, Benchmark, Length, Point, Results, Row, Scenario, stale_bound,
+};
 
 use super::resolve;
 
 /// Compares these configurations, with all nodes in one zone.
-fn question(
-    candidates: Vec<Workload>,
-    conditions: Vec<FaultScenario>,
-    rounds: u32,
-) -> ComparisonPlan {
-    let zones = vec![Vec::new(); candidates.len()];
-    ComparisonPlan {
-        candidates,
-        zones,
-        conditions,
-        backend: Backend::Simulated,
+const WITH_ALL_NODES: [Scenario; 3] =
+    [Scenario::Healthy, Scenario::Partitioned, Scenario::OneSlowNode];
+
+fn question(candidates: Vec<Workload>, scenarios: Vec<Scenario>, rounds: u32) -> Benchmark {
+    let rows = candidates.into_iter().map(|workload| Row::new(workload, Vec::new())).collect();
+    Benchmark {
+        scenarios,
         rounds,
         seed: Seed(1),
+        length: Length::Operations,
+        ..Benchmark::new(rows, Backend::Simulated)
     }
 }
 
-fn healthy(candidates: Vec<Workload>, rounds: u32) -> (ComparisonPlan, Comparison) {
-    let question = question(candidates, vec![FaultScenario::Healthy], rounds);
-    let comparison = compare(&question, Cancel::NEVER, &mut |_| true).expect("it completes");
+fn compare(question: &Benchmark) -> Results {
+    let results = question.run(Cancel::NEVER, &mut |_| true);
+    assert!(results.failure.is_none(), "{:?}", results.failure);
+    results
+}
+
+fn healthy(candidates: Vec<Workload>, rounds: u32) -> (Benchmark, Results) {
+    let question = question(candidates, vec![Scenario::Healthy], rounds);
+    let comparison = compare(&question);
     (question, comparison)
 }
 
@@ -54,10 +58,10 @@ mod slow {
             )
         };
         let (question, comparison) = healthy([2, 3, 5].map(alone).to_vec(), 2);
-        for cell in &comparison.cells {
-            let workload = &question.candidates[cell.candidate];
+        for cell in &comparison.points {
+            let workload = &question.rows[cell.row].workload;
             let measured = cell.measured.all.stale().expect("there were reads").value;
-            let predicted = stale_at_most(workload, FaultScenario::Healthy).expect("uniform links");
+            let predicted = stale_bound(workload, Scenario::Healthy).expect("uniform links");
             let n = workload.config.n;
             assert!((measured - predicted).abs() < 0.01, "N = {n}: {measured}, not {predicted}");
         }
@@ -88,8 +92,8 @@ mod slow {
             )
         };
         let (question, comparison) = healthy((1..=N).map(reading).collect(), 4);
-        for cell in &comparison.cells {
-            let r = question.candidates[cell.candidate].config.r;
+        for cell in &comparison.points {
+            let r = question.rows[cell.row].workload.config.r;
             let measured = cell.measured.all.reads.mean().expect("there were reads") - 20_000.0;
             let waits = exponential_order_statistic(u32::from(N) - 1, u32::from(r) - 1);
             let predicted = waits * MILLISECOND as f64;
@@ -111,32 +115,35 @@ mod slow {
             )
         };
         let candidates = vec![of(1, 1), of(2, 2), of(3, 3), of(1, 3)];
-        let question = question(candidates, FaultScenario::ALL.to_vec(), 4);
-        let comparison = compare(&question, Cancel::NEVER, &mut |_| true).expect("it completes");
-        assert_eq!(comparison.cells.len(), 12);
+        let question = question(candidates, WITH_ALL_NODES.to_vec(), 4);
+        let comparison = compare(&question);
+        assert_eq!(comparison.points.len(), 12);
         let cell = |condition, place| {
-            let is_it = |cell: &&Cell| cell.condition == condition && cell.candidate == place;
-            comparison.cells.iter().find(is_it).expect("one cell per candidate and condition")
+            let is_it = |cell: &&Point| cell.scenario == condition && cell.row == place;
+            comparison.points.iter().find(is_it).expect("one cell per candidate and condition")
         };
-        let [one, majority, all] = [0, 1, 2].map(|place| cell(FaultScenario::Healthy, place));
-        assert!(one.latency() < majority.latency() && majority.latency() < all.latency());
-        assert!(one.staleness() > 0.01, "{}", one.staleness());
+        let [one, majority, all] = [0, 1, 2].map(|place| cell(Scenario::Healthy, place));
+        assert!(
+            one.measured.latency() < majority.measured.latency()
+                && majority.measured.latency() < all.measured.latency()
+        );
+        assert!(one.measured.staleness() > 0.01, "{}", one.measured.staleness());
         assert!(one.is_best, "nothing is faster");
         let available = |place| {
-            let cell = cell(FaultScenario::Partitioned, place);
+            let cell = cell(Scenario::Partitioned, place);
             cell.measured.all.availability().expect("there were operations").value
         };
         assert!(available(0) > available(1) && available(1) > available(2));
-        let slow = |place| cell(FaultScenario::OneSlowNode, place).latency();
+        let slow = |place| cell(Scenario::OneSlowNode, place).measured.latency();
         assert!(
-            slow(2) > Some(3.0 * all.latency().expect("it has one")),
+            slow(2) > Some(3.0 * all.measured.latency().expect("it has one")),
             "it waits for the slow node"
         );
-        let again = compare(&question, Cancel::NEVER, &mut |_| true).expect("it completes");
-        let same = comparison.cells.iter().zip(&again.cells);
+        let again = compare(&question);
+        let same = comparison.points.iter().zip(&again.points);
         for (one, other) in same {
             assert_eq!(one.measured.throughput(), other.measured.throughput());
-            let p99 = |cell: &Cell| cell.measured.all.reads.quantile(0.99);
+            let p99 = |cell: &Point| cell.measured.all.reads.quantile(0.99);
             assert_eq!(p99(one), p99(other));
         }
         let advice = comparison.advice(&question).expect("there is a choice");
@@ -156,14 +163,14 @@ mod slow {
         };
         let sizes = (1..=3).flat_map(|r| (1..=3).map(move |w| (r, w)));
         let candidates = sizes.flat_map(|(r, w)| [of("lww", r, w), of("abd", r, w)]).collect();
-        let question = question(candidates, FaultScenario::ALL.to_vec(), 4);
-        let comparison = compare(&question, Cancel::NEVER, &mut |_| true).expect("it completes");
+        let question = question(candidates, WITH_ALL_NODES.to_vec(), 4);
+        let comparison = compare(&question);
         let mut without_any = 0;
-        for cell in &comparison.cells {
-            let workload = &question.candidates[cell.candidate];
-            let Some(most) = stale_at_most(workload, cell.condition) else { continue };
-            let (config, stale) = (&workload.config, cell.staleness());
-            assert!(stale <= most, "{config:?}, {:?}: {stale} > {most}", cell.condition);
+        for cell in &comparison.points {
+            let workload = &question.rows[cell.row].workload;
+            let Some(most) = stale_bound(workload, cell.scenario) else { continue };
+            let (config, stale) = (&workload.config, cell.measured.staleness());
+            assert!(stale <= most, "{config:?}, {:?}: {stale} > {most}", cell.scenario);
             without_any += u32::from(most == 0.0);
         }
         assert!(without_any > 20, "{without_any}");
@@ -190,19 +197,19 @@ mod slow {
             nodes: nodes.iter().copied().collect(),
         };
         let zones = vec![zone("near", &[0, 1]), zone("far", &[2])];
-        let question = ComparisonPlan {
-            zones: vec![zones; 2],
-            ..question(vec![of(2, 2), of(1, 3)], vec![FaultScenario::Healthy], 3)
-        };
-        let comparison = compare(&question, Cancel::NEVER, &mut |_| true).expect("it completes");
-        for cell in &comparison.cells {
+        let mut question = question(vec![of(2, 2), of(1, 3)], vec![Scenario::Healthy], 3);
+        for row in &mut question.rows {
+            *row = Row::new(row.workload.clone(), zones.clone());
+        }
+        let comparison = compare(&question);
+        for cell in &comparison.points {
             let [near, far] = cell.measured.zones.as_slice() else { panic!("two zones") };
-            let count = |seen: &quorate::campaign::compare::ClientStats| {
+            let count = |seen: &quorate_runs::campaigns::compare::ClientStats| {
                 (seen.reads.count() + seen.writes.count()) as f64
             };
             let share = count(far) / (count(near) + count(far));
             assert!((share - 1.0 / 3.0).abs() < 0.02, "a third of the clients have {share}");
-            let median = |times: &quorate::campaign::compare::Times| {
+            let median = |times: &quorate_runs::campaigns::compare::Times| {
                 times.quantile(0.5).expect("there were some") / MILLISECOND
             };
             let of = [
@@ -211,7 +218,7 @@ mod slow {
                 median(&near.writes),
                 median(&far.writes),
             ];
-            let expected = if cell.candidate == 0 { [2, 80, 2, 80] } else { [0, 0, 80, 80] };
+            let expected = if cell.row == 0 { [2, 80, 2, 80] } else { [0, 0, 80, 80] };
             let is_near = |(found, expected): (&u64, &u64)| found.abs_diff(*expected) <= 2;
             assert!(of.iter().zip(&expected).all(is_near), "{of:?}, not {expected:?}");
         }
@@ -243,16 +250,16 @@ mod slow {
             scratch: scratch.path().to_owned(),
         };
         let candidates = vec![of(3, 3), of(1, 1), of(2, 2)];
-        let question =
-            ComparisonPlan { backend, ..question(candidates, vec![FaultScenario::Healthy], 2) };
+        let question = Benchmark { backend, ..question(candidates, vec![Scenario::Healthy], 2) };
         let ranking = || {
-            let comparison =
-                compare(&question, Cancel::NEVER, &mut |_| true).expect("processes can be started");
-            let mut cells = comparison.cells;
+            let comparison = compare(&question);
+            let mut cells = comparison.points;
             let bytes = cells[0].measured.bytes().expect("there were runs");
             assert!(bytes.value > 20.0, "{bytes:?}, although writes go to all nodes");
-            cells.sort_by(|a, b| a.latency().partial_cmp(&b.latency()).expect("a number"));
-            cells.iter().map(|cell| cell.candidate).collect::<Vec<_>>()
+            cells.sort_by(|a, b| {
+                a.measured.latency().partial_cmp(&b.measured.latency()).expect("a number")
+            });
+            cells.iter().map(|cell| cell.row).collect::<Vec<_>>()
         };
         assert_eq!(ranking(), [1, 2, 0], "smaller quorums are faster");
         assert_eq!(ranking(), [1, 2, 0], "the second comparison agrees");

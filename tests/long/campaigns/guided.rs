@@ -3,15 +3,15 @@
 use std::fs;
 use std::path::Path;
 
-use quorate::campaign::shrink::shrink_in_model;
-use quorate::campaign::torture::{Search, draw};
-use quorate::record::Recorder;
-use quorate::rng::Seed;
-use quorate::run::{Run, SimulatedRun, simulate};
-use quorate::systems::SYSTEMS;
-use quorate::workload::{File, Workload};
-use quorate::world::sim::Detail;
 use quorate_checker::{Anomaly, Cancel, Op};
+use quorate_harness::simulator::Detail;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::databases::System;
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::campaigns::shrink::shrink_in_model;
+use quorate_runs::campaigns::torture::{Search, draw};
+use quorate_runs::record::Recorder;
+use quorate_runs::run::{Run, SimulatedRun, simulate};
 
 use super::resolve;
 
@@ -71,7 +71,7 @@ mod slow {
     #[test]
     fn every_mode_of_a_real_system_has_a_valid_model_or_none() {
         let mut models = 0;
-        for facts in SYSTEMS.iter().map(|system| system.facts()) {
+        for facts in System::startable().map(System::facts) {
             for (read, write) in
                 facts.reads.iter().flat_map(|r| facts.writes.iter().map(move |w| (r.name, w.name)))
             {
@@ -98,7 +98,8 @@ mod slow {
             let path = format!("{}/workloads/systems/{name}.toml", env!("CARGO_MANIFEST_DIR"));
             let real =
                 real(&fs::read_to_string(path).expect("it is readable")).expect("it is valid");
-            let shrunk = shrink_in_model(&real.model().expect("a model"), anomaly, Cancel::NEVER);
+            let shrunk =
+                shrink_in_model(&real.model().expect("a model"), anomaly.into(), Cancel::NEVER);
             let shrunk = shrunk.unwrap_or_else(|| panic!("no {anomaly} in the model of {name}"));
             assert!(shrunk.after.ops <= 8, "{}", shrunk.workload.to_toml());
         }

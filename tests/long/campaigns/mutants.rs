@@ -3,14 +3,14 @@
 use std::fs;
 use std::path::Path;
 
-use quorate::campaign::calibrate::mutated;
-use quorate::campaign::torture::{self, Row, Search};
-use quorate::judge::{Judgement, summarize};
-use quorate::protocol::{Mutant, Protocol};
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::Workload;
 use quorate_checker::Budget;
+use quorate_harness::protocol::{Mutant, Protocol};
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::Workload;
+use quorate_runs::campaigns::calibrate::mutated;
+use quorate_runs::campaigns::torture::{self, Row, Search};
+use quorate_runs::judge::{Judgement, summarize_with_grounds};
+use quorate_runs::run::simulate;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::resolve;
@@ -74,7 +74,11 @@ fn every_mutant_is_caught_by_a_run_that_its_workload_file_repeats() {
         // Final reads of a mutant may never end.
         saved.clients.restart_timeout = 10 * saved.sim.timeout;
         let run = simulate(&saved, seed, None, &mut |_| true).expect("nothing is written");
-        assert_eq!(summarize(&saved, run, Budget::GENEROUS).judgement, Judgement::Broken, "{name}");
+        assert_eq!(
+            summarize_with_grounds(&saved, run, Budget::GENEROUS).0.judgement,
+            Judgement::Broken,
+            "{name}"
+        );
     });
 }
 

@@ -3,10 +3,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use quorate::judge::{Examined, Until, examine};
 use quorate_checker::{
     Budget, Cancel, Finding, HistoryOptions, KeyResult, LoadedHistory, OutOf, Reader, Verdict,
 };
+use quorate_runs::judge::{Examined, Until, examine};
 
 #[path = "../../../checker/tests/common/appends.rs"]
 mod appends;

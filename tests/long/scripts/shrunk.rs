@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate::campaign::shrink::{Unshrinkable, shrink, shrink_unavailable};
-use quorate::judge::judge;
-use quorate::protocol::Configuration;
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::{Expectation, File, Workload};
 use quorate_checker::{Anomaly, Budget, Cancel};
+use quorate_harness::protocol::Configuration;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{Expectation, File, Workload};
+use quorate_runs::campaigns::shrink::{Unshrinkable, shrink, shrink_unavailable};
+use quorate_runs::judge::judge;
+use quorate_runs::run::simulate;
 
 fn load(path: &str) -> Workload {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("workloads").join(path);
@@ -22,7 +22,7 @@ fn load(path: &str) -> Workload {
 fn runs_without_the_anomaly_cannot_be_shrunk() {
     let good = load("first-steps/majority-abd.toml");
     let workload = Workload {
-        clients: quorate::workload::Clients { ops: 300, ..good.clients.clone() },
+        clients: quorate_knowledge::workloads::Clients { ops: 300, ..good.clients.clone() },
         ..good
     };
     let nothing = shrink(&workload, Seed(1), None, Cancel::NEVER, &mut |_| true);
@@ -32,7 +32,7 @@ fn runs_without_the_anomaly_cannot_be_shrunk() {
         .map(Seed)
         .find(|seed| shrink(&stale, *seed, None, Cancel::NEVER, &mut |_| false).is_ok());
     let seed = seed.expect("no violation with 20 seeds");
-    let another = shrink(&stale, seed, Some(Anomaly::LostCas), Cancel::NEVER, &mut |_| true);
+    let another = shrink(&stale, seed, Some(Anomaly::LostCas.into()), Cancel::NEVER, &mut |_| true);
     assert!(matches!(another, Err(Unshrinkable::Another { .. })), "{another:?}");
 }
 

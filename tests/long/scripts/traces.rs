@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate::protocol::Protocol;
-use quorate::rng::Seed;
-use quorate::run::{simulate, simulate_recording};
-use quorate::workload::{File, Workload};
-use quorate::world::scheduler::{Script, Step};
-use quorate::world::trace::{Ending, Incident, Recording};
+use quorate_harness::protocol::Protocol;
+use quorate_harness::scheduler::{Script, Step};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::trace::{Ending, Incident, Recording};
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::run::{simulate, simulate_recording};
 use serde_json::Value;
 
 /// Every kind of fault, and clients as far away as nodes.

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use quorate::judge::{Judged, Judgement};
-use quorate::promise::{Condition, Hazards, data_centre_guarantees, promise};
-use quorate::workload::{File, Workload};
 use quorate_checker::{Anomaly, Consistency, Gap, Verdict};
+use quorate_harness::promise::{Condition, Hazards, data_centre_guarantees, promise};
+use quorate_knowledge::workloads::{File, Workload};
+use quorate_runs::judge::{Judged, Judgement};
 
 use super::{judged, parse, seeds};
 

@@ -8,12 +8,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use expect_test::expect_file;
-use quorate::judge::{Judged, Judgement, judge};
-use quorate::nemesis::FaultKind;
-use quorate::rng::Seed;
-use quorate::run::simulate;
-use quorate::workload::{File, Overrides, Workload};
 use quorate_checker::{Anomaly, Budget, Consistency, Verdict};
+use quorate_harness::nemesis::FaultKind;
+use quorate_harness::support::rng::Seed;
+use quorate_knowledge::workloads::{File, Overrides, Workload};
+use quorate_runs::judge::{Judged, Judgement, judge};
+use quorate_runs::run::simulate;
 use sha2::{Digest, Sha256};
 
 use crate::size::{all_or_each, full_or};
@@ -139,7 +139,9 @@ mod slow {
     #[test]
     fn guarantees_hold_under_all_faults_at_once() {
         // A wipe can violate any guarantee.
-        let every = FaultKind::ALL.iter().filter(|kind| **kind != &FaultKind::WIPE);
+        let every = FaultKind::KINDS[..quorate_harness::nemesis::COUNTED_KINDS]
+            .iter()
+            .filter(|kind| **kind != &FaultKind::WIPE);
         let every: Vec<String> = every.map(|kind| kind.name.to_owned()).collect();
         let mut linearizable = 0;
         for (path, text) in texts() {

@@ -56,7 +56,7 @@ fn started(system: &str, options: Overrides, settings: toml::Table, place: usize
     let mut file = File::default();
     file.apply_overrides(Overrides { system: Some(system.to_owned()), ..options });
     file.set_of_system("settings", "--set", Some(settings).filter(|settings| !settings.is_empty()));
-    let deployment = Options::of_run(&file.to_spec().ok()?)?.deployment().ok()?;
+    let deployment = Options::of_run(&file.resolve_to_run().ok()?)?.deployment().ok()?;
     Some(deployment.config(&deployment.datasets[0]).ok()?.choice().ok()?.values[place])
 }
 

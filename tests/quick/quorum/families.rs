@@ -1,7 +1,7 @@
 //! Quorum systems from the literature: sizes, intersections, and invalid parameters.
 
 use expect_test::expect;
-use quorate::quorum::{NodeSet, ReadWriteSystem, SystemError, fewest_in_common_among};
+use quorate_harness::quorum::{NodeSet, ReadWriteSystem, SystemError, fewest_in_common_among};
 
 /// The size of the smallest intersection of a read and a write quorum, and of two write quorums.
 fn common(system: &ReadWriteSystem) -> (u32, u32) {

@@ -1,12 +1,12 @@
 //! Published numbers: Whittaker et al. 2021 (the paper, the tutorial and the tests of quoracle), Naor and Wool 1998,
 //! Bailis et al. 2012.
 
-use quorate::quorum::{
+use quorate_harness::quorum::{
     Goal, Limits, NoStrategy, NodeProperties, ReadFraction, ReadWriteSystem, Search, Strategy,
     StrategyRequirements, exponential_latency, exponential_order_statistic, miss_probability,
     search,
 };
-use quorate::time::SECOND;
+use quorate_harness::support::time::SECOND;
 
 use super::{assert_close, capacities, fraction, reads, set};
 

@@ -4,7 +4,7 @@ mod families;
 mod golden;
 mod properties;
 
-use quorate::quorum::{NodeProperties, NodeSet, ReadFraction, ReadWriteSystem};
+use quorate_harness::quorum::{NodeProperties, NodeSet, ReadFraction, ReadWriteSystem};
 
 fn reads(expression: &str) -> ReadWriteSystem {
     ReadWriteSystem::of_expressions(expression, None).expect("it is an expression")

@@ -1,7 +1,7 @@
 //! Random expressions against brute force over all sets of nodes.
 
 use proptest::prelude::*;
-use quorate::quorum::{
+use quorate_harness::quorum::{
     Goal, Limits, Names, NodeProperties, NodeSet, ReadWriteSystem, Rule, StrategyRequirements,
     Unknown, fewest_in_common, parse,
 };

@@ -36,7 +36,7 @@ fn twelve_nights(reports: &Reports) {
         write("orders.toml", &mutant(7..9, "first-write-only"));
         write("known.toml", if day > 4 { known } else { "" });
         let (runs, store) = (6 + day % 3 * 2, format!("night-{day}"));
-        reports.quorate(&format!("torture cache.toml orders.toml --runs {runs} --ops 200 --seed-from {day}00 --store {store} --quiet"));
+        reports.quorate(&format!("torture cache.toml orders.toml --runs {runs} --ops 200 --seed {day}00 --store {store} --quiet"));
         let about = fs::read(reports.path(&format!("{store}/about.json"))).expect("it is written");
         let mut about: serde_json::Value = serde_json::from_slice(&about).expect("it is JSON");
         about["started"] = format!("2026-11-{day:02}T02:17:00Z").into();

@@ -1,22 +1,27 @@
 //! A real cluster with clients in several modes, and what works for them.
 
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::{fmt, io};
 
-use quorate::client::{Action, Operation, Response};
-use quorate::nemesis::FaultAction;
-use quorate::promise::Promise;
-use quorate::protocol::{Key, NodeId, Object};
-use quorate::rng::Seed;
-use quorate::systems::{
-    AnyClient, Cluster, Modes, Pending, Role, Service, Start, System, SystemInfo, SystemWithModes,
-};
-use quorate::time::{MILLISECOND, Nanos, SECOND};
-use quorate::workload::File;
-use quorate::world::World;
-use quorate::world::live::{Live, LiveNodes, LiveSettings, RunPaths};
+use quorate_harness::client::{Action, Operation, Response};
+use quorate_harness::nemesis::FaultAction;
+use quorate_harness::promise::Promise;
+use quorate_harness::protocol::{Key, NodeId, Object};
+use quorate_harness::support::rng::Seed;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::world::World;
+use quorate_harness::world::WorldKind;
+use quorate_knowledge::cluster::spec::ClusterSpec;
+use quorate_knowledge::databases::System;
+use quorate_knowledge::databases::live::RealCluster;
+use quorate_knowledge::databases::live::capabilities::{Facts, Guarantees, Health, NewClient};
+use quorate_knowledge::databases::live::{AnyClient, Cluster, Modes, Pending, Role, SystemInfo};
+use quorate_knowledge::workloads::Target;
+use quorate_knowledge::workloads::{File, LiveSettings};
+use quorate_nodes::live::LiveSpec;
+use quorate_nodes::live::{Live, RunPaths};
 
 use crate::shell::Shell;
 
@@ -54,7 +59,7 @@ impl Running {
     /// Starts servers for the first of `modes`, and clients for all, which wait `timeout` for a response.
     pub(super) fn start(
         shell: &Shell,
-        system: &'static dyn System,
+        system: &'static System,
         modes: &[Modes],
         nodes: NodeId,
         keys: Key,
@@ -76,18 +81,19 @@ impl Running {
         }
         let of_clients = probes.iter().map(|probe| modes[probe.mode]).collect();
         let mixed = Box::leak(Box::new(Mixed { system, of_clients, created: AtomicUsize::new(0) }));
-        let choice = SystemWithModes { system: mixed, modes: modes[0] };
+        let row = Box::leak(Box::new(System { db: mixed, ..*system }));
+        let choice = RealCluster { modes: modes[0], ..RealCluster::of(row) };
         let mut usual = File::default().resolve().expect("the defaults are valid");
         usual.sim.timeout = timeout;
-        let world = Live::start(
-            &RunPaths::new(PathBuf::from(env!("CARGO_BIN_EXE_quorate")), shell.path("run")),
-            LiveNodes::System { choice, hazards: usual.hazards() },
-            &(1..=nodes).map(|number| format!("n{number}")).collect::<Vec<_>>(),
-            probes.len() as u32,
-            &usual.sim,
-            LiveSettings { start_timeout: 600 * SECOND, ..LiveSettings::USUAL },
-            Seed(1),
-        );
+        let spec = LiveSpec {
+            target: &Target::Installed(choice.clone()),
+            node_names: &(1..=nodes).map(|number| format!("n{number}")).collect::<Vec<_>>(),
+            clients: probes.len() as u32,
+            live: LiveSettings { start_timeout: 600 * SECOND, ..LiveSettings::USUAL },
+            ..LiveSpec::of(&usual, WorldKind::Processes)
+        };
+        let paths = RunPaths::new(PathBuf::from(env!("CARGO_BIN_EXE_quorate")), shell.path("run"));
+        let world = Live::launch(&paths, spec, Seed(1));
         let world = world.unwrap_or_else(|error| panic!("{choice} does not start: {error}"));
         let actions = match system.facts().objects[0] {
             Object::Log => [Action::Poll(0), Action::Send(1)],
@@ -189,44 +195,32 @@ impl Running {
 /// A system whose clients each have their own modes, so that one cluster serves all modes that only clients know.
 #[derive(Debug)]
 struct Mixed {
-    system: &'static dyn System,
+    system: &'static System,
     of_clients: Vec<Modes>,
     created: AtomicUsize,
 }
 
-type Done = Pending<Result<(), String>>;
-
-impl System for Mixed {
+impl NewClient for Mixed {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let modes = self.of_clients[self.created.fetch_add(1, Ordering::Relaxed)];
-        self.system.client(&Arc::new(Cluster { modes, ..Cluster::clone(cluster) }))
+        self.system.db.client(&Arc::new(Cluster { modes, ..Cluster::clone(cluster) }))
     }
+}
 
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Mixed {
+    fn facts(&self) -> &SystemInfo {
         self.system.facts()
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
-        self.system.promise(modes)
+impl Guarantees for Mixed {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
+        self.system.db.promise(modes, spec)
     }
+}
 
-    fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
-        self.system.services(cluster, node, start)
-    }
-
+impl Health for Mixed {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        self.system.health(cluster, node)
-    }
-
-    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
-        self.system.ready(cluster, node)
-    }
-
-    fn prepare(&self, cluster: &Arc<Cluster>) -> Done {
-        self.system.prepare(cluster)
-    }
-
-    fn admit(&self, cluster: &Arc<Cluster>, node: NodeId, start: Start) -> Done {
-        self.system.admit(cluster, node, start)
+        self.system.db.health(cluster, node)
     }
 }

@@ -2,9 +2,10 @@
 
 use std::thread;
 
-use quorate::protocol::{Key, NodeId};
-use quorate::systems::{Modes, SystemInfo, named};
-use quorate::time::SECOND;
+use quorate_harness::protocol::{Key, NodeId};
+use quorate_harness::support::time::SECOND;
+use quorate_knowledge::databases::live::named;
+use quorate_knowledge::databases::live::{Modes, SystemInfo};
 
 use super::cluster::{Running, Works};
 use crate::is_there;

@@ -3,10 +3,10 @@
 use quorate_harness::support::time::SECOND;
 use quorate_knowledge::cluster::site::{Located, Location};
 use quorate_knowledge::databases::live::{EXISTS, Existing};
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 
-fn parsed(text: &str) -> RunSpec {
-    File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap()
+fn parsed(text: &str) -> Workload {
+    File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap()
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn a_stored_workload_has_the_location_of_its_cluster_but_no_addresses_or_command
         is_forwarded: true,
     };
     file.set_located(&location, &existing, &[], &located);
-    let stored = parsed(&file.to_spec().unwrap().to_toml());
+    let stored = parsed(&file.resolve_to_run().unwrap().to_toml());
     assert_eq!((stored.max_downtime, stored.has_one_fault_at_a_time()), (Some(5 * SECOND), true));
     assert_eq!(
         (stored.clients.restart_timeout, stored.catch_up_timeout()),

@@ -9,7 +9,7 @@ fn guarantees(write: &str, more: &str) -> (Condition, Vec<Condition>) {
     let text = format!(
         "[system]\nname = \"cassandra\"\nrf = \"dc1=2,dc2=3\"\nread = \"LOCAL_QUORUM\"\nwrite = \"{write}\"\n{more}"
     );
-    let workload = File::parse(Path::new(""), &text).and_then(|file| file.to_spec());
+    let workload = File::parse(Path::new(""), &text).and_then(|file| file.resolve_to_run());
     let workload = workload.expect("it is valid");
     let within = workload.stronger_guarantees().into_iter().map(|one| one.condition);
     (workload.promise().condition, within.collect())

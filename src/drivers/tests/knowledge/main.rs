@@ -6,7 +6,6 @@ mod existing;
 mod levels;
 mod modes;
 mod own_server;
-mod released_workload;
 mod rows;
 mod servers;
 mod started;

@@ -15,7 +15,7 @@ fn modes(system: &str, n: i64, settings: &[(String, String)]) -> Result<Modes, S
     let others: toml::Table =
         others.map(|(name, value)| (name.clone(), value.clone().into())).collect();
     file.set_of_system("settings", "--set", Some(others));
-    let workload = file.to_spec().map_err(|error| error.to_string())?;
+    let workload = file.resolve_to_run().map_err(|error| error.to_string())?;
     Ok(workload.real().unwrap().modes)
 }
 

@@ -6,16 +6,16 @@ use std::path::Path;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use quorate_knowledge::workloads::{File, RunSpec, unused_settings};
+use quorate_knowledge::workloads::{File, Workload, unused_settings};
 
 const HTTP: &str = "http = { read = \"GET /$KEY\", write = \"PUT /$KEY $VALUE\" }";
 
-fn resolved(text: &str) -> Result<RunSpec, String> {
+fn resolved(text: &str) -> Result<Workload, String> {
     let file = File::parse(Path::new("w.toml"), text).map_err(|error| error.to_string())?;
-    file.to_spec().map_err(|error| error.to_string())
+    file.resolve_to_run().map_err(|error| error.to_string())
 }
 
-fn server(fields: &str) -> Result<RunSpec, String> {
+fn server(fields: &str) -> Result<Workload, String> {
     resolved(&format!("[server]\nstart = \"./store $QUORATE_DIR\"\nport = 80\n{fields}"))
 }
 
@@ -194,8 +194,10 @@ fn a_suite_is_written_as_it_was_read_and_each_object_keeps_its_promise() {
         );
         for workload in accepted {
             assert_eq!(workload.offered_objects(), [workload.clients.registers.object]);
-            let again =
-                File::parse("w.toml".as_ref(), &workload.to_toml()).unwrap().to_spec().unwrap();
+            let again = File::parse("w.toml".as_ref(), &workload.to_toml())
+                .unwrap()
+                .resolve_to_run()
+                .unwrap();
             assert_eq!(
                 (again.real(), again.promise(), &again.nemesis),
                 (workload.real(), workload.promise(), &workload.nemesis)

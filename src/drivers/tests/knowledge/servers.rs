@@ -1,12 +1,15 @@
 //! Settings, upgrades and faults of the servers that Quorate starts.
 
 use quorate_knowledge::databases::System;
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 use std::path::Path;
 
-fn resolved(system: &str, field: &str) -> Result<RunSpec, String> {
+fn resolved(system: &str, field: &str) -> Result<Workload, String> {
     let text = format!("[system]\nname = \"{system}\"\n{field}");
-    File::parse(Path::new("test.toml"), &text).unwrap().to_spec().map_err(|it| it.to_string())
+    File::parse(Path::new("test.toml"), &text)
+        .unwrap()
+        .resolve_to_run()
+        .map_err(|it| it.to_string())
 }
 
 fn passing(name: &str) -> String {
@@ -43,7 +46,7 @@ fn only_a_kill_in_a_mode_that_buffers_writes_may_take_all_data() {
             "[system]\nname = \"postgresql\"\nwrite = \"{write}\"\n[[nemesis]]\nfault = \"{fault}\""
         );
         let file = File::parse(Path::new("test.toml"), &text).unwrap();
-        file.to_spec().unwrap().kills_buffered_writes()
+        file.resolve_to_run().unwrap().kills_buffered_writes()
     };
     assert!(may("off", "crash"));
     assert!(!may("off", "pause") && !may("local", "crash") && !may("on", "crash"));
@@ -62,7 +65,7 @@ fn a_saved_run_on_another_cluster_can_be_stored_and_has_an_isolation_level() {
     for (saved, today) in
         files[..3].iter().flat_map(|saved| files.iter().map(move |today| (saved, today)))
     {
-        let run = saved.on_cluster_of(&today.to_spec().unwrap()).unwrap();
-        assert_eq!(parse(&run.to_toml()).to_spec().unwrap(), run);
+        let run = saved.on_cluster_of(&today.resolve_to_run().unwrap()).unwrap();
+        assert_eq!(parse(&run.to_toml()).resolve_to_run().unwrap(), run);
     }
 }

@@ -1,6 +1,5 @@
 //! The cluster that Quorate starts for a deployment.
 
-use quorate_harness::updated;
 use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::databases::{System, given, settings_of};
 use quorate_knowledge::explain::{Options, StartError};
@@ -13,7 +12,7 @@ fn started(system: &System, options: &Options) -> Result<Deployment, StartError>
     let name = Some(system.facts().name.to_owned());
     file.apply_overrides(Overrides { system: name, ..Overrides::default() });
     options.deployment().map_err(StartError::Deployment)?.start(system, &mut file)?;
-    let workload = file.to_spec()?;
+    let workload = file.resolve_to_run()?;
     Ok(workload.real().unwrap().deployment(&workload.node_names).unwrap())
 }
 
@@ -26,11 +25,8 @@ fn a_cluster_is_started_with_all_of_its_settings_or_not_at_all() {
             setting.values(3).map(|value| given(&[(setting.option, &value.to_string())]))
         });
         for settings in changes {
-            let options = updated!(Options {
-                system: Some(vendor.name.to_owned()),
-                settings,
-                ..Options::default()
-            });
+            let options =
+                Options { system: Some(vendor.name.to_owned()), settings, ..Options::default() };
             let Ok(started) = started(system, &options) else {
                 refused += 1;
                 continue;
@@ -50,7 +46,7 @@ fn a_cluster_is_started_with_all_of_its_settings_or_not_at_all() {
 fn the_options_that_a_refusal_names_are_accepted() {
     for name in ["cassandra", "postgresql", "redis", "kafka", "zookeeper"] {
         let system = quorate_knowledge::databases::live::named(name).unwrap();
-        let mut options = updated!(Options { system: Some(name.to_owned()), ..Options::default() });
+        let mut options = Options { system: Some(name.to_owned()), ..Options::default() };
         if let Err(StartError::Differs { options: advice, .. }) = started(system, &options) {
             let settings = advice.split('\'').filter_map(|part| part.split_once('='));
             options.settings = given(&settings.collect::<Vec<_>>());
@@ -63,8 +59,7 @@ fn the_options_that_a_refusal_names_are_accepted() {
 fn roles_are_started_where_the_system_can_have_them() {
     let with = |name: &str, node: &str| {
         let (system, nodes) = (Some(name.to_owned()), vec![node.to_owned()]);
-        let options =
-            updated!(Options { system, nodes, replicas: "3".parse().ok(), ..Options::default() });
+        let options = Options { system, nodes, replicas: "3".parse().ok(), ..Options::default() };
         started(quorate_knowledge::databases::live::named(name).unwrap(), &options)
     };
     assert!(with("mongodb", "n2:role=passive").unwrap().topology.nodes[1].is(Role::Passive));

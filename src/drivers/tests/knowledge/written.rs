@@ -28,7 +28,7 @@ const TEXTS: &str = "a[\"\"'\\\\\n\t =.#\\[\\]a\u{e9}\u{1b}\u{9b}\u{202e}]{0,10}
 #[test]
 fn the_text_is_that_of_release_0_2_0() {
     let stored = include_str!("stored.toml");
-    assert_eq!(parse(stored).to_spec().unwrap().to_toml(), stored);
+    assert_eq!(parse(stored).resolve_to_run().unwrap().to_toml(), stored);
 }
 
 proptest! {
@@ -46,7 +46,7 @@ proptest! {
         seed in any::<u64>(),
         (digits, exponent) in (0.1..1.0, -12..0),
     ) {
-        let mut workload = parse(&example).to_spec().unwrap();
+        let mut workload = parse(&example).resolve_to_run().unwrap();
         (workload.name, workload.about) = (format!("Name {text}"), text.clone());
         // The file of a simulated database has only its model.
         workload.like = None;
@@ -59,6 +59,6 @@ proptest! {
         }
         let file = parse(&workload.to_toml_with_seed(Seed(seed)));
         prop_assert_eq!(file.seed(), Some(Seed(seed)));
-        prop_assert_eq!(file.to_spec().unwrap(), workload);
+        prop_assert_eq!(file.resolve_to_run().unwrap(), workload);
     }
 }

@@ -3,7 +3,7 @@
 use rand::RngExt as _;
 
 use super::{FaultKind, FaultSetting, Part, SettingUnit};
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 use crate::support::time::MILLISECOND;
 
 impl FaultKind {
@@ -25,7 +25,7 @@ impl FaultKind {
             let magnitude = draw.value as i64;
             let skewed = draw.nodes().into_iter();
             let offset = |node| (node, draw.rng.random_range(-magnitude..=magnitude));
-            Change::SetClocks(skewed.map(offset).collect())
+            FaultAction::SetClocks(skewed.map(offset).collect())
         },
         ..Self::BASE
     };

@@ -1,7 +1,7 @@
 //! Nodes crash, and restart with the data on their disks.
 
 use super::{FaultKind, FaultSetting, SettingUnit};
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 
 impl FaultKind {
     /// Nodes are down.
@@ -15,9 +15,9 @@ impl FaultKind {
         draw: |draw| {
             let (nodes, lose_unsynced) = (draw.nodes(), draw.value != 0);
             match draw.directions.trigger.clone() {
-                None => Change::Kill { nodes, lose_unsynced },
+                None => FaultAction::Kill { nodes, lose_unsynced },
                 Some(trigger) => {
-                    Change::KillWhen { nodes, trigger, watched: draw.fed, lose_unsynced }
+                    FaultAction::KillWhen { nodes, trigger, watched: draw.fed, lose_unsynced }
                 }
             }
         },

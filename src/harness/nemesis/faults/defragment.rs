@@ -1,16 +1,15 @@
 //! A defragmentation. No guarantee depends on it.
 
 use super::FaultKind;
-use crate::nemesis::{Change, Maintenance};
+use crate::nemesis::{FaultAction, Maintenance};
 
 impl FaultKind {
     /// Nodes rewrite their data files.
-    #[doc(hidden)]
     pub const DEFRAGMENT: Self = Self {
         name: "defragment",
         events: ["defragment", "end-defragment"],
         maintenance: Some(Maintenance::Defragment),
-        draw: |draw| Change::Maintain(draw.nodes(), Maintenance::Defragment),
+        draw: |draw| FaultAction::Maintain(draw.nodes(), Maintenance::Defragment),
         ..Self::BASE_OF_MAINTENANCE
     };
 }

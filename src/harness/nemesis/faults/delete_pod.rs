@@ -1,12 +1,11 @@
 //! Kubernetes shuts a pod down and replaces it, as when its host is drained.
 
 use super::{FaultKind, NodeKind, Restriction};
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 use crate::support::time::SECOND;
 
 impl FaultKind {
     /// A pod is deleted. It returns by itself, so the duration only delays the next fault.
-    #[doc(hidden)]
     pub const DELETE_POD: Self = Self {
         name: "delete-pod",
         events: ["delete-pod", "await-pod"],
@@ -17,7 +16,7 @@ impl FaultKind {
             nodes: &[NodeKind::Pods],
             reason: "it needs --kubernetes",
         }),
-        draw: |draw| Change::Stop(draw.nodes()),
+        draw: |draw| FaultAction::Stop(draw.nodes()),
         ..Self::BASE_OF_SERVERS
     };
 }

@@ -1,14 +1,13 @@
 //! A node of a quorum store restarts without its data, and copies nothing.
 
 use super::FaultKind;
-use crate::nemesis::{Change, Comeback, StoreEvent};
+use crate::nemesis::{Comeback, FaultAction, StoreEvent};
 
 impl FaultKind {
-    #[doc(hidden)]
     pub const EMPTY_RESTART: Self = Self {
         name: "empty-restart",
         events: ["lose-disk", "start-empty"],
-        draw: |draw| Change::Event(StoreEvent::LoseDisk(draw.node(), Comeback::Empty)),
+        draw: |draw| FaultAction::Event(StoreEvent::LoseDisk(draw.node(), Comeback::Empty)),
         ..Self::BASE_OF_EVENTS
     };
 }

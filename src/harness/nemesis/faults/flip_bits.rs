@@ -6,7 +6,6 @@ use crate::support::time::SECOND;
 
 impl FaultKind {
     /// A few bits of a file are flipped.
-    #[doc(hidden)]
     pub const FLIP_BITS: Self = Self {
         name: "flip-bits",
         events: ["flip-bits", "start-flipped"],

@@ -1,7 +1,7 @@
 //! Disks are full: a node stops at its next write, and restarts when there is space again.
 
 use super::{FaultKind, Part, Restriction};
-use crate::nemesis::Change;
+use crate::nemesis::FaultAction;
 
 impl FaultKind {
     /// Disks are full.
@@ -13,7 +13,7 @@ impl FaultKind {
         in_torture: false,
         changes_state: true,
         restriction: Some(Restriction::OWN_DISKS),
-        draw: |draw| Change::FillDisks(draw.nodes()),
+        draw: |draw| FaultAction::FillDisks(draw.nodes()),
         ..Self::BASE
     };
 }

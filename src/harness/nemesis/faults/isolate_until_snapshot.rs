@@ -1,12 +1,11 @@
 //! A follower is cut off until the others have discarded the part of their log that it lacks.
 
 use super::{FaultKind, Part};
-use crate::nemesis::{Change, Directions, Targets};
+use crate::nemesis::{Directions, FaultAction, Targets};
 use crate::support::time::SECOND;
 
 impl FaultKind {
     /// A node is isolated. The runner ends this early, once enough writes were acknowledged.
-    #[doc(hidden)]
     pub const ISOLATE_UNTIL_SNAPSHOT: Self = Self {
         name: "isolate-until-snapshot",
         events: ["isolate-until-snapshot", "end-isolation"],
@@ -18,7 +17,7 @@ impl FaultKind {
         changes_state: false,
         draw: |draw| {
             let links = draw.links();
-            Change::Isolate(draw.hit.iter().next().unwrap_or_default(), links)
+            FaultAction::Isolate(draw.hit.iter().next().unwrap_or_default(), links)
         },
         ..Self::BASE_OF_SERVERS
     };

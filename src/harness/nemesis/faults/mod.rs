@@ -30,7 +30,7 @@ mod wipe;
 
 use std::fmt;
 
-use super::change::{Change, Maintenance, Staleness};
+use super::change::{FaultAction, Maintenance, Staleness};
 use super::directions::Directions;
 use super::draw::{Draw, Targets};
 use super::own::OwnEffect;
@@ -61,35 +61,27 @@ pub struct FaultKind {
     /// Adds what it endangers, given the value of its setting.
     pub endangers: fn(&mut Hazards, u64),
     /// Whether it changes the state of a node. Other faults only delay or lose messages, so one stands in for another.
-    #[doc(hidden)]
     pub changes_state: bool,
     /// The nodes that it is limited to; `None` if it can be injected into all.
     pub(crate) restriction: Option<Restriction>,
     /// Its directions unless the workload has others.
-    #[doc(hidden)]
     pub directions: &'static Directions,
     /// Its interval and duration unless the workload chooses; `None` for those that suit the nodes.
-    #[doc(hidden)]
     pub usual_times: Option<(Nanos, Nanos)>,
     /// Whether it goes through the nodes in turn.
-    #[doc(hidden)]
     pub rolling: Option<Rolling>,
     /// Whether it damages files. Such damage may last, so a run only does it to one minority of the nodes.
-    #[doc(hidden)]
     pub damages_files: bool,
     /// What it asks of a node, if it is maintenance.
-    #[doc(hidden)]
     pub maintenance: Option<Maintenance>,
     /// What it does, if a workload file defines it.
-    #[doc(hidden)]
     pub own: Option<OwnEffect>,
     /// Draws an occurrence.
-    pub(crate) draw: fn(&mut Draw<'_>) -> Change,
+    pub(crate) draw: fn(&mut Draw<'_>) -> FaultAction,
 }
 
 impl FaultKind {
     /// The kinds that only quorum stores have. `guarantee/events.rs` says what each does to a guarantee.
-    #[doc(hidden)]
     pub const STORE_EVENTS: [&Self; 6] = [
         &Self::REPAIR,
         &Self::REPLACE,
@@ -107,7 +99,6 @@ impl FaultKind {
     };
 
     /// All kinds. A new one goes last, since `Progress` counts faults by their position here.
-    #[doc(hidden)]
     pub const KINDS: &[&Self] = &[
         &Self::PARTITION,
         &Self::CRASH,
@@ -158,7 +149,7 @@ impl FaultKind {
         damages_files: false,
         maintenance: None,
         own: None,
-        draw: |draw| Change::Pause(draw.nodes()),
+        draw: |draw| FaultAction::Pause(draw.nodes()),
     };
 
     /// The properties that the faults of single messages share.
@@ -191,14 +182,12 @@ impl FaultKind {
     };
 
     /// Whether it is more than the outage that it may cause, so that an outage does not show that it took effect.
-    #[doc(hidden)]
     pub fn is_more_than_outage(&self) -> bool {
         self.part == Part::Disks
             || self.restriction.is_some_and(|only| only.nodes.contains(&NodeKind::System))
     }
 
     /// Why it cannot be injected into such nodes; `None` if it can.
-    #[doc(hidden)]
     pub fn unsupported_by(&self, nodes: NodeKind) -> Option<&'static str> {
         let Restriction { nodes: supported, reason } = self.restriction?;
         (!supported.contains(&nodes)).then_some(reason)

@@ -4,7 +4,7 @@ use super::{FaultKind, Part};
 use crate::nemesis::Targets::{
     self, Bridge, DataCentre, Halves, Leader, MajorityRing, One, OneWay,
 };
-use crate::nemesis::{Change, Link};
+use crate::nemesis::{FaultAction, Link};
 use crate::protocol::NodeId;
 
 impl FaultKind {
@@ -19,7 +19,7 @@ impl FaultKind {
         draw: |draw| {
             let (nodes, count) =
                 draw.order(|shape, nodes, count| !cuts(shape, nodes, count).is_empty());
-            Change::Cut(cuts(draw.drawn, &nodes, count))
+            FaultAction::Cut(cuts(draw.drawn, &nodes, count))
         },
         ..Self::BASE
     };

@@ -1,7 +1,7 @@
 //! Nodes are suspended, as by a long garbage collection.
 
 use super::FaultKind;
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 
 impl FaultKind {
     /// Nodes are suspended.
@@ -9,7 +9,7 @@ impl FaultKind {
         name: "pause",
         events: ["pause", "resume"],
         usual: &[Targets::One, Targets::Minority, Targets::Majority],
-        draw: |draw| Change::Pause(draw.nodes()),
+        draw: |draw| FaultAction::Pause(draw.nodes()),
         ..Self::BASE
     };
 }

@@ -1,18 +1,17 @@
 //! A node is removed from the cluster, and joins it again as a new member with an empty disk.
 
 use super::FaultKind;
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 
 impl FaultKind {
     /// The cluster has one member less.
-    #[doc(hidden)]
     pub const REMOVE_MEMBER: Self = Self {
         name: "remove-member",
         events: ["remove-member", "add-member"],
         targets: &[Targets::One, Targets::Leader],
         usual: &[Targets::One],
         restriction: Some(super::Restriction::STORES),
-        draw: |draw| Change::RemoveMembers(draw.nodes()),
+        draw: |draw| FaultAction::RemoveMembers(draw.nodes()),
         ..Self::BASE_OF_SERVERS
     };
 }

@@ -1,14 +1,13 @@
 //! A node is restored from a backup. The duration of the fault is the age of the backup.
 
 use super::FaultKind;
-use crate::nemesis::{Change, StoreEvent};
+use crate::nemesis::{FaultAction, StoreEvent};
 
 impl FaultKind {
-    #[doc(hidden)]
     pub const RESTORE: Self = Self {
         name: "restore",
         events: ["back-up", "restore"],
-        draw: |draw| Change::Event(StoreEvent::BackUp(draw.node())),
+        draw: |draw| FaultAction::Event(StoreEvent::BackUp(draw.node())),
         ..Self::BASE_OF_EVENTS
     };
 }

@@ -1,7 +1,7 @@
 //! Disks take longer to sync.
 
 use super::{FaultKind, FaultSetting, Part, Restriction};
-use crate::nemesis::Change;
+use crate::nemesis::FaultAction;
 
 impl FaultKind {
     /// Disks are slow.
@@ -13,7 +13,7 @@ impl FaultKind {
         // Torture draws latencies for disks.
         in_torture: false,
         restriction: Some(Restriction::OWN_DISKS),
-        draw: |draw| Change::SlowDisks { nodes: draw.nodes(), factor: draw.value as u32 },
+        draw: |draw| FaultAction::SlowDisks { nodes: draw.nodes(), factor: draw.value as u32 },
         ..Self::BASE
     };
 }

@@ -1,7 +1,7 @@
 //! All links from and to some nodes are slow.
 
 use super::{FaultKind, FaultSetting, Part};
-use crate::nemesis::Change;
+use crate::nemesis::FaultAction;
 
 impl FaultKind {
     /// Links are slow.
@@ -10,7 +10,7 @@ impl FaultKind {
         events: ["slow-links", "restore-links"],
         part: Part::LinkSpeed,
         setting: Some(FaultSetting::SLOWNESS),
-        draw: |draw| Change::SlowLinks { links: draw.links(), factor: draw.value as u32 },
+        draw: |draw| FaultAction::SlowLinks { links: draw.links(), factor: draw.value as u32 },
         ..Self::BASE
     };
 }

@@ -1,11 +1,10 @@
 //! A planned change of the leader. No guarantee depends on it.
 
 use super::FaultKind;
-use crate::nemesis::{Change, Directions, Maintenance, Targets};
+use crate::nemesis::{Directions, FaultAction, Maintenance, Targets};
 
 impl FaultKind {
     /// A node takes over from the leader.
-    #[doc(hidden)]
     pub const TRANSFER_LEADERSHIP: Self = Self {
         name: "transfer-leadership",
         events: ["transfer-leadership", "end-transfer"],
@@ -13,7 +12,7 @@ impl FaultKind {
         targets: &[Targets::One],
         directions: &Directions::FOLLOWER,
         changes_state: false,
-        draw: |draw| Change::Maintain(draw.nodes(), Maintenance::Lead),
+        draw: |draw| FaultAction::Maintain(draw.nodes(), Maintenance::Lead),
         ..Self::BASE_OF_MAINTENANCE
     };
 }

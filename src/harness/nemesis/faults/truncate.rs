@@ -5,7 +5,6 @@ use crate::nemesis::DamageKind;
 
 impl FaultKind {
     /// A file loses its end.
-    #[doc(hidden)]
     pub const TRUNCATE: Self = Self {
         name: "truncate",
         events: ["truncate", "start-truncated"],

@@ -1,7 +1,7 @@
 //! Nodes crash and lose their disks, and restart empty.
 
 use super::FaultKind;
-use crate::nemesis::{Change, Targets};
+use crate::nemesis::{FaultAction, Targets};
 
 impl FaultKind {
     /// Nodes are down and have lost their disks.
@@ -14,7 +14,7 @@ impl FaultKind {
         in_torture: false,
         endangers: |hazards, _| hazards.wiped = true,
         changes_state: true,
-        draw: |draw| Change::Wipe(draw.nodes()),
+        draw: |draw| FaultAction::Wipe(draw.nodes()),
         ..Self::BASE
     };
 }

@@ -17,7 +17,6 @@ pub struct CuedStep {
 
 impl CuedStep {
     /// The nodes that the step before it has hit.
-    #[doc(hidden)]
     pub fn hit_before(&self) -> NodeSet {
         self.earlier.last().copied().unwrap_or(NodeSet::EMPTY)
     }
@@ -54,7 +53,6 @@ impl Nemesis {
     }
 
     /// Lets that wait last until this time at most, instead of for the `within` of its cue.
-    #[doc(hidden)]
     pub fn wait_for_cue_until(&mut self, step: &CuedStep, until: Nanos) {
         let plan = &mut self.plans[step.place];
         plan.next_at = plan.next_at.max(until);

@@ -27,10 +27,10 @@ fn the_steps_of_a_sequence_keep_their_order_and_their_roles() {
             let mut next = || nemesis.take_next(&mut || Some(leader)).unwrap().1;
             let round: Vec<Fault> = (0..6).map(|_| next()).collect();
             let [
-                Change::Pause(paused),
-                Change::Resume(_),
-                Change::Kill { nodes, .. },
-                Change::Maintain(asked, _),
+                FaultAction::Pause(paused),
+                FaultAction::Resume(_),
+                FaultAction::Kill { nodes, .. },
+                FaultAction::Maintain(asked, _),
             ] = [0, 1, 2, 3].map(|step| &round[step].change)
             else {
                 panic!("{round:?}");

@@ -47,10 +47,4 @@ proptest! {
             }
         }
     }
-
-    #[test]
-    fn an_operation_of_a_rule_keeps_its_place_and_its_value(place in 0..Action::OWN_MAX, value in 0..1_i64 << 40) {
-        prop_assert_eq!(Action::own(place, value).as_own(), Some((place, value)));
-        prop_assert_eq!(Action::Echo(value).as_own(), None);
-    }
 }

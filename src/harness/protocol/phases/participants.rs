@@ -2,7 +2,6 @@
 
 use crate::protocol::lww::reads_nearest;
 use crate::protocol::prelude::*;
-use crate::support::sort::StableSort as _;
 
 /// The quorum that a phase needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
@@ -82,10 +81,10 @@ pub(super) fn eligible(config: &Configuration, need: Need) -> NodeSet {
 fn nearest(config: &Configuration, id: NodeId, key: Key, suspects: NodeSet) -> NodeSet {
     let first = (key % Key::from(config.n)) as NodeId;
     let mut nodes: Vec<NodeId> = (0..config.n).map(|step| (first + step) % config.n).collect();
-    nodes.stable_sort_by_key(|node| *node != id);
+    nodes.sort_by_key(|node| *node != id);
     let distance = |node: &NodeId| config.round_trip(id, *node);
     let mut by_distance = nodes.clone();
-    by_distance.stable_sort_by_key(distance);
+    by_distance.sort_by_key(distance);
     if nodes
         .iter()
         .zip(&by_distance)
@@ -93,7 +92,7 @@ fn nearest(config: &Configuration, id: NodeId, key: Key, suspects: NodeSet) -> N
     {
         nodes = by_distance;
     }
-    nodes.stable_sort_by_key(|node| suspects.contains(*node));
+    nodes.sort_by_key(|node| suspects.contains(*node));
     nodes.into_iter().rfold(eligible(config, Need::Read), |quorum, node| {
         if config.is_read_quorum(quorum.without(node)) { quorum.without(node) } else { quorum }
     })

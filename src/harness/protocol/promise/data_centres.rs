@@ -9,7 +9,6 @@ use quorate_checker::Consistency;
 use super::theory::{Condition, Hazards, Promise, QuorumCondition, promise};
 use crate::protocol::{Configuration, Level, Levels, Protocol};
 use crate::quorum::{Intersection, NodeSet, ReadWriteSystem, Rule, Zone, fewest_in_common};
-use crate::support::sort::StableSort as _;
 
 /// The guarantee for the clients in one data centre.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -112,7 +111,7 @@ fn missed(config: &Configuration, levels: Levels) -> Option<Missed> {
     let places = || 0..systems.len();
     let pairs = places().flat_map(|one| places().map(move |other| (one, other)));
     let mut pairs: Vec<(usize, usize)> = pairs.collect();
-    pairs.stable_sort_by_key(|(one, other)| one != other);
+    pairs.sort_by_key(|(one, other)| one != other);
     let shown = |kind: &str, level: Level, place: usize| {
         format!("a {} {kind} in {}", level.name(), config.data_centres[place].name)
     };

@@ -1,7 +1,7 @@
 //! What the steps of an operator do to the copies of all writes and deletes.
 
 use super::{Blame, Breach, Copies, Harm, Tracked, Walk};
-use crate::nemesis::{Change, Comeback, StoreEvent};
+use crate::nemesis::{Comeback, FaultAction, StoreEvent};
 use crate::protocol::{NodeId, NodeSet, Protocol, Replacement, Ring};
 use crate::runbook::Step;
 use crate::support::time::Nanos;
@@ -28,10 +28,10 @@ impl<'r> Walk<'r, '_> {
         self.state = step.state;
     }
 
-    fn undergo(&mut self, change: &Change, step: &'r Step) {
+    fn undergo(&mut self, change: &FaultAction, step: &'r Step) {
         let blame = |harm| Blame { step, harm };
         match *change {
-            Change::Kill { ref nodes, .. } if self.scope.unsynced_for > 0 => {
+            FaultAction::Kill { ref nodes, .. } if self.scope.unsynced_for > 0 => {
                 let (node, begun) = (nodes[0], self.begun);
                 self.lose(blame(Harm::Crash), begun + 1, |one| {
                     if one.synced_at > begun {
@@ -39,12 +39,14 @@ impl<'r> Walk<'r, '_> {
                     }
                 });
             }
-            Change::Stop(ref nodes) => self.each(|copies| {
+            FaultAction::Stop(ref nodes) => self.each(|copies| {
                 copies.flushed = copies.flushed.union(copies.holders.intersection(only(nodes[0])));
             }),
-            Change::RemoveMembers(ref nodes) => self.move_to(blame(Harm::Members), only(nodes[0])),
-            Change::AddMembers(_) => self.move_to(blame(Harm::Members), NodeSet::EMPTY),
-            Change::Event(event) => self.undergo_event(event, step),
+            FaultAction::RemoveMembers(ref nodes) => {
+                self.move_to(blame(Harm::Members), only(nodes[0]));
+            }
+            FaultAction::AddMembers(_) => self.move_to(blame(Harm::Members), NodeSet::EMPTY),
+            FaultAction::Event(event) => self.undergo_event(event, step),
             _ => {}
         }
     }

@@ -5,7 +5,7 @@ mod ring;
 
 use super::words::{self, is_name};
 use super::{Function, Runbook, State, Step, Work};
-use crate::nemesis::{Change, Comeback, Fault, FaultKind, Maintenance, StoreEvent};
+use crate::nemesis::{Comeback, Fault, FaultAction, FaultKind, Maintenance, StoreEvent};
 use crate::protocol::{ClientGroup, Key, NodeId, NodeSet, Ring, within_a_month};
 use crate::support::time::{Nanos, SECOND, parse_duration};
 use crate::support::wording::list;
@@ -216,7 +216,7 @@ fn usage(words: &[&str]) -> String {
 }
 
 /// A fault that ends within its step.
-fn whole(kind: &'static FaultKind, change: Change) -> Vec<Fault> {
+fn whole(kind: &'static FaultKind, change: FaultAction) -> Vec<Fault> {
     let fault = Fault::of(kind, change);
     [Some(fault.clone()), fault.undo()].into_iter().flatten().collect()
 }
@@ -267,7 +267,7 @@ impl Parser<'_> {
                 let offset = sign * duration(offset.trim_start_matches(['-', '+']))?.cast_signed();
                 faults.extend(self.end(&FaultKind::CLOCK_SKEW, node));
                 if offset != 0 {
-                    let change = Change::SetClocks(vec![(node, offset)]);
+                    let change = FaultAction::SetClocks(vec![(node, offset)]);
                     faults.push(self.begin(&FaultKind::CLOCK_SKEW, node, change));
                 }
             }
@@ -320,14 +320,18 @@ impl Parser<'_> {
                 } else {
                     (&FaultKind::EMPTY_RESTART, Comeback::Empty)
                 };
-                whole(kind, Change::Event(StoreEvent::LoseDisk(node, how)))
+                whole(kind, FaultAction::Event(StoreEvent::LoseDisk(node, how)))
                     .into_iter()
                     .chain(restart)
                     .collect()
             }
             ["back-up", node] => {
                 let node = self.running(node)?;
-                vec![self.begin(&FaultKind::RESTORE, node, Change::Event(StoreEvent::BackUp(node)))]
+                vec![self.begin(
+                    &FaultKind::RESTORE,
+                    node,
+                    FaultAction::Event(StoreEvent::BackUp(node)),
+                )]
             }
             ["restore", name] => {
                 let node = self.member(name)?;
@@ -343,16 +347,16 @@ impl Parser<'_> {
                 return Err("a repair of all nodes fails while one is down; expected `start` first, `nodetool repair --full --force`, or the step `repair`".to_owned());
             }
             ["repair"] | ["repair", "all"] => {
-                whole(&FaultKind::REPAIR, Change::Event(StoreEvent::Repair))
+                whole(&FaultKind::REPAIR, FaultAction::Event(StoreEvent::Repair))
             }
             ["compact"] => whole(
                 &FaultKind::COMPACT,
-                Change::Maintain(self.state.up().iter().collect(), Maintenance::Compact),
+                FaultAction::Maintain(self.state.up().iter().collect(), Maintenance::Compact),
             ),
             ["cleanup", ..] => {
                 let nodes =
                     if words.len() == 1 { self.state.up() } else { self.all_running(&words[1..])? };
-                whole(&FaultKind::CLEANUP, Change::Event(StoreEvent::Cleanup(nodes)))
+                whole(&FaultKind::CLEANUP, FaultAction::Event(StoreEvent::Cleanup(nodes)))
             }
             ["rebuild", ref targets @ .., "from", source] => self.rebuild_from(targets, source)?,
             ["rebuild", _, ..] => self.rebuild(self.all_running(&words[1..])?)?,
@@ -367,20 +371,20 @@ impl Parser<'_> {
         self.state.isolated = nodes;
         let of_node = |node| others.iter().flat_map(move |other| [(node, other), (other, node)]);
         let links = nodes.iter().flat_map(of_node).collect();
-        Ok(self.begin(&FaultKind::PARTITION, first, Change::Cut(links)))
+        Ok(self.begin(&FaultKind::PARTITION, first, FaultAction::Cut(links)))
     }
 
     fn kill(&mut self, node: NodeId, lose_unsynced: bool) -> Fault {
         self.state.down.insert(node);
-        self.begin(&FaultKind::CRASH, node, Change::Kill { nodes: vec![node], lose_unsynced })
+        self.begin(&FaultKind::CRASH, node, FaultAction::Kill { nodes: vec![node], lose_unsynced })
     }
 
     fn stop(&mut self, node: NodeId) -> Fault {
         self.state.down.insert(node);
-        self.begin(&FaultKind::SHUT_DOWN, node, Change::Stop(vec![node]))
+        self.begin(&FaultKind::SHUT_DOWN, node, FaultAction::Stop(vec![node]))
     }
 
-    fn begin(&mut self, kind: &'static FaultKind, node: NodeId, change: Change) -> Fault {
+    fn begin(&mut self, kind: &'static FaultKind, node: NodeId, change: FaultAction) -> Fault {
         let fault = Fault::of(kind, change);
         self.active.push((node, fault.clone()));
         fault

@@ -1,7 +1,7 @@
 //! The steps that change the members, the data centres or the replication factor.
 
 use super::{Parser, require, usage, whole};
-use crate::nemesis::{Change, Fault, FaultKind, StoreEvent};
+use crate::nemesis::{Fault, FaultAction, FaultKind, StoreEvent};
 use crate::protocol::{Factors, NodeId, NodeSet, Ring};
 
 impl Parser<'_> {
@@ -37,9 +37,9 @@ impl Parser<'_> {
                 )?;
                 self.remove(node)?;
                 let change = if ring.members.len() == ring.n {
-                    Change::RemoveMembers(vec![node])
+                    FaultAction::RemoveMembers(vec![node])
                 } else {
-                    Change::Event(StoreEvent::Leave(node))
+                    FaultAction::Event(StoreEvent::Leave(node))
                 };
                 vec![self.begin(&FaultKind::REMOVE_MEMBER, node, change)]
             }
@@ -71,7 +71,7 @@ impl Parser<'_> {
         self.state.ring.replication_factor = count;
         let fault = Fault::of(
             &FaultKind::REPLICATION_FACTOR,
-            Change::Event(StoreEvent::SetReplicas(Some(count))),
+            FaultAction::Event(StoreEvent::SetReplicas(Some(count))),
         );
         Ok(fault.undo().filter(|_| count == first).unwrap_or(fault))
     }
@@ -106,7 +106,7 @@ impl Parser<'_> {
         let is_new = |place: &usize| self.state.ring.factors[*place] == 0 && factors[*place] > 0;
         self.newest_centre = (0..factors.len()).find(is_new).or(self.newest_centre);
         self.state.ring = ring;
-        Ok(whole(&FaultKind::DATA_CENTRES, Change::Event(StoreEvent::SetFactors(factors))))
+        Ok(whole(&FaultKind::DATA_CENTRES, FaultAction::Event(StoreEvent::SetFactors(factors))))
     }
 
     fn remove(&mut self, node: NodeId) -> Result<(), String> {
@@ -128,7 +128,7 @@ impl Parser<'_> {
         faults.push(self.begin(
             &FaultKind::REMOVE_DEAD,
             node,
-            Change::Event(StoreEvent::RemoveDead(node)),
+            FaultAction::Event(StoreEvent::RemoveDead(node)),
         ));
         Ok(faults)
     }
@@ -142,7 +142,7 @@ impl Parser<'_> {
         let mut join =
             join.ok_or(format!("{name} is a member; expected `remove-member {name}` first"))?;
         if !has_data {
-            join.change = Change::Event(StoreEvent::Join { node, has_data });
+            join.change = FaultAction::Event(StoreEvent::Join { node, has_data });
         }
         let restarts = self.restarts_of_dead.extract_if(.., |(own, _)| *own == node);
         Ok([join].into_iter().chain(restarts.map(|(_, restart)| restart)).collect())
@@ -158,7 +158,7 @@ impl Parser<'_> {
             "these nodes could copy from each other; expected one node, or those of one data centre while another has replicas",
         )?;
         require(self.state.down.is_empty(), "a node is down; expected `start` first")?;
-        Ok(whole(&FaultKind::REBUILD, Change::Event(StoreEvent::Rebuild(nodes))))
+        Ok(whole(&FaultKind::REBUILD, FaultAction::Event(StoreEvent::Rebuild(nodes))))
     }
 
     /// Without `targets`, the data centre that was added is rebuilt, or else the only other one.

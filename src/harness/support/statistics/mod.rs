@@ -20,7 +20,6 @@ const STUDENT_95: [f64; 30] = [
 /// Their limit for many degrees of freedom.
 const STUDENT_95_LIMIT: f64 = 1.96;
 /// The two-sided 95 % quantile of the standard normal distribution.
-#[doc(hidden)]
 pub const NORMAL_95: f64 = 1.959_964;
 
 /// An estimate with its 95 % confidence interval.

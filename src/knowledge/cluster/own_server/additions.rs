@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_harness::nemesis::FaultKind;
 use regex::Regex;
 
-use crate::compat::interned;
+use crate::interned;
 
 #[derive(Debug, Clone, Default)]
 pub struct Additions {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::compat::interned;
+use crate::interned;
 
 /// The values that were chosen for some settings, by name. Several values of one setting have commas between them.
 pub type Chosen = BTreeMap<String, String>;

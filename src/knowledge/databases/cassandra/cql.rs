@@ -1,8 +1,6 @@
 //! Finds the keyspaces in statements of CQL.
 
-use std::collections::BTreeSet;
-
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::databases::files::file::{File, Line, is_blank};
 
@@ -19,15 +17,15 @@ const KEYWORDS: [&str; 6] = [
 /// The result of all statements so far.
 #[derive(Default)]
 pub(super) struct Schema<'a> {
-    pub(super) keyspaces: SortedMap<String, Keyspace<'a>>,
+    pub(super) keyspaces: BTreeMap<String, Keyspace<'a>>,
     /// The tables with `read_repair = 'NONE'`, by keyspace and name, each with the statement that says so.
-    pub(super) unrepaired: SortedMap<(String, String), Line<'a>>,
+    pub(super) unrepaired: BTreeMap<(String, String), Line<'a>>,
     /// The `gc_grace_seconds` of each table, if it is known, with the statement that sets it.
-    pub(super) graces: SortedMap<(String, String), (Option<u32>, Option<Line<'a>>)>,
+    pub(super) graces: BTreeMap<(String, String), (Option<u32>, Option<Line<'a>>)>,
     /// The mode of Scylla's `tombstone_gc` for each table, with the statement that sets it.
-    pub(super) modes: SortedMap<(String, String), Option<(String, Line<'a>)>>,
+    pub(super) modes: BTreeMap<(String, String), Option<(String, Line<'a>)>>,
     /// The materialized views, by keyspace and name.
-    pub(super) views: SortedMap<(String, String), Line<'a>>,
+    pub(super) views: BTreeMap<(String, String), Line<'a>>,
     /// Further definitions of keyspaces, as for other environments. Nothing tells which file is applied.
     pub(super) variants: Vec<(String, Keyspace<'a>)>,
     /// The keyspaces of which a table is defined.
@@ -37,7 +35,7 @@ pub(super) struct Schema<'a> {
     /// Whether it has an option that only Scylla knows.
     pub(super) is_of_scylla: bool,
     /// The file that has last altered the replication of each keyspace.
-    altered_in: SortedMap<String, &'a str>,
+    altered_in: BTreeMap<String, &'a str>,
     /// The keyspace of the last `USE`.
     current: String,
 }

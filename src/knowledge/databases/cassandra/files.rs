@@ -1,6 +1,6 @@
 //! Cassandra: `nodetool status`, keyspaces in CQL, and `cassandra.yaml`.
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::cql::{self, Keyspace, Schema};
 use super::logins;
@@ -36,7 +36,20 @@ fn is_of_yaml(line: &str) -> bool {
     starts.iter().any(|start| line.starts_with(start)) || logins::is_authenticator(line)
 }
 
+fn is_yaml(file: File<'_>) -> bool {
+    [".yaml", ".yml"].iter().any(|ending| file.path.ends_with(ending))
+        || file.lines().any(|line| is_of_yaml(line.text))
+}
+
 fn read(files: &[File<'_>]) -> Result<Deployment, String> {
+    let form =
+        |file: &File<'_>| is_yaml(*file).then(|| super::yaml::in_usual_form(file.text)).flatten();
+    let forms: Vec<Option<String>> = files.iter().map(form).collect();
+    let files = files.iter().zip(&forms);
+    let files: Vec<File<'_>> = files
+        .map(|(file, form)| File { text: form.as_deref().unwrap_or(file.text), ..*file })
+        .collect();
+    let files = &files[..];
     let mut deployment = Deployment::default();
     let status = Status::read(files, &mut deployment.notes)?;
     with_status(files, status, deployment)
@@ -64,7 +77,7 @@ fn with_status(
     let elsewhere = elsewhere.map(|(name, _)| name.as_str());
     let elsewhere = elsewhere.filter(|name| !centres.is_empty() && !centres.contains_key(name));
     let text = "Keyspaces have replicas in data centres without nodes";
-    note_on(notes, text, elsewhere.collect::<SortedSet<_>>());
+    note_on(notes, text, elsewhere.collect::<BTreeSet<_>>());
     if centres.is_empty() {
         notes.push("Without `nodetool status`, each replica gets one node.".to_owned());
         knowledge.settled_by(&[Knowledge::STATE], "add `nodetool status`");
@@ -89,14 +102,9 @@ fn with_status(
         deployment.knowledge.unknowns.push(super::settings::view(keyspace, name));
         deployment.notes.push(super::settings::note_on_view(keyspace, name));
     }
-    let is_yaml = |file: &&File<'_>| {
-        [".yaml", ".yml"].iter().any(|ending| file.path.ends_with(ending))
-            || file.lines().any(|line| is_of_yaml(line.text))
-    };
-    deployment
-        .knowledge
-        .unknowns
-        .extend(files.iter().filter(is_yaml).flat_map(|file| super::yaml::unknowns(*file)));
+    deployment.knowledge.unknowns.extend(
+        files.iter().filter(|file| is_yaml(**file)).flat_map(|file| super::yaml::unknowns(*file)),
+    );
     for dataset in &mut deployment.datasets {
         dataset.impairments.clone_from(&status.pending);
     }
@@ -113,7 +121,7 @@ fn with_status(
 fn add_variants(
     deployment: &mut Deployment,
     schema: &Schema<'_>,
-    centres: &SortedMap<&str, usize>,
+    centres: &BTreeMap<&str, usize>,
 ) -> Result<(), String> {
     for (name, keyspace) in &schema.variants {
         let first = deployment.datasets.iter().find(|it| it.name == *name);
@@ -184,7 +192,7 @@ fn add_settings(
     schema: &Schema<'_>,
     files: &[File<'_>],
 ) -> Result<(), String> {
-    let mut unrepaired: SortedMap<&str, Line<'_>> =
+    let mut unrepaired: BTreeMap<&str, Line<'_>> =
         schema.unrepaired.iter().map(|((keyspace, _), line)| (keyspace.as_str(), *line)).collect();
     let sync = commitlog_sync(files, &mut deployment.notes)?;
     let window = hint_window(files);
@@ -244,7 +252,7 @@ fn add_settings(
 fn dataset(
     name: &str,
     keyspace: &Keyspace<'_>,
-    centres: &SortedMap<&str, usize>,
+    centres: &BTreeMap<&str, usize>,
 ) -> Result<Option<Dataset>, String> {
     let line = keyspace.line;
     if keyspace.replication.is_empty() {
@@ -306,7 +314,7 @@ fn dataset(
 }
 
 /// Up to three in each data centre.
-fn usual_replicas(centres: &SortedMap<&str, usize>) -> Result<Replication, String> {
+fn usual_replicas(centres: &BTreeMap<&str, usize>) -> Result<Replication, String> {
     let counts = centres.iter().map(|(name, nodes)| ((*name).to_owned(), (*nodes).min(3) as u16));
     Replication::in_centres(counts.collect()).map_err(|error| error.to_string())
 }
@@ -339,7 +347,7 @@ fn commitlog_sync<'a>(
     notes: &mut Vec<String>,
 ) -> Result<Option<(&'static str, Line<'a>)>, String> {
     const MODES: [&str; 3] = ["periodic", "group", "batch"];
-    let mut modes = SortedMap::new();
+    let mut modes = BTreeMap::new();
     for line in files.iter().flat_map(|file| file.lines()) {
         if let Some(value) = line.text.strip_prefix("commitlog_sync:") {
             let value = value.split('#').next().unwrap_or_default().trim();

@@ -1,6 +1,6 @@
 //! With passwords, no client gets in unless the keyspace `system_auth` can be read.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Unknown};
 use crate::databases::files::file::{File, Line};
@@ -63,7 +63,7 @@ pub(super) fn add(deployment: &mut Deployment, files: &[File<'_>], has_yaml: boo
 /// Adds `system_auth` as K8ssandra sets it up, with up to three replicas in each data centre.
 pub(crate) fn add_of_operator(deployment: &mut Deployment, origin: Origin) {
     let topology = &deployment.topology;
-    let regions: SortedSet<&String> = topology.nodes.iter().map(|node| &node.region).collect();
+    let regions: BTreeSet<&String> = topology.nodes.iter().map(|node| &node.region).collect();
     let count = |region: &String| (region.clone(), topology.members(region).len().min(3) as u16);
     let Ok(replicas) = Replication::in_centres(regions.into_iter().map(count).collect()) else {
         return;

@@ -1,6 +1,5 @@
 //! Cassandra and Scylla: consistency levels, lightweight transactions, and several data centres.
 
-use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Cost, Level, Protocol};
 use quorate_harness::quorum::{Formula, NodeSet, Zone};
@@ -9,13 +8,13 @@ use quorate_harness::uses::Uses;
 
 use super::upkeep::{self, GC_GRACE, HINT_WINDOW, TIMESTAMPS, TOMBSTONE_GC};
 use crate::cluster::Unknown;
-use crate::compat::interned;
 use crate::databases::settings::behaviour::{Behaviour, Growth, spread};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
 use crate::databases::settings::uses::{
     Bearing, EVERYWHERE, NOT_APPLIED, NotModelled, ONLY_IN_MODELS, Used, WithoutBearing, untimed_if,
 };
 use crate::databases::settings::{CLOCKS, DatabaseSettings, Model, NO_WRITE_BACK};
+use crate::interned;
 use crate::topology::{Domain, Replicas, Rules, Spread, Topology};
 
 const READ: DatabaseSetting = DatabaseSetting::word(
@@ -383,17 +382,14 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
             .set("r", count(choice, read)?)
             .set("w", count(choice, write)?)
     };
-    let is_earlier = Release::asked() < Release::Fifth;
     let cluster = match (read.is_serial(), write.is_serial()) {
         (true, true) => cluster,
-        (true, false) if is_earlier => cluster.flag("plain_writes", true),
         (true, false) => cluster.flag("plain_writes", true).flag("empty_reads", true),
-        _ if repairs_first && before_0_2() => cluster.flag("write_back", true),
         _ if repairs_first => cluster.flag("write_back", true).mode("write_back_on", "mismatch"),
         // A read only repairs the replicas that it has asked.
         _ => cluster.flag(
             "read_repair",
-            is_earlier || choice.word(&READ_REPAIR) == "BLOCKING" && count(choice, read)? > 1,
+            choice.word(&READ_REPAIR) == "BLOCKING" && count(choice, read)? > 1,
         ),
     };
     let cluster = match choice.word(&TIMESTAMPS) {
@@ -405,7 +401,6 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
         _ => cluster,
     };
     let cluster = match protocol {
-        Protocol::Lww if is_earlier => cluster.flag("anti_entropy", true),
         Protocol::Lww => cluster.flag("manual_repair", true),
         _ => cluster,
     };
@@ -422,8 +417,7 @@ fn expiring(model: Model, choice: &DatabaseSettings<'_>) -> Model {
     } else {
         u64::MAX
     };
-    let is_earlier = Release::asked() < Release::Fifth && choice.word(&GC_GRACE) == "864000";
-    match upkeep::rules(choice).grace.filter(|_| !is_earlier) {
+    match upkeep::rules(choice).grace {
         Some(grace) => model.mode(
             "gc_grace",
             interned::text(&format!("{}ms", (grace / MILLISECOND).clamp(1, longest))),

@@ -1,6 +1,6 @@
 //! The output of `nodetool status`.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use crate::cluster::{Impairment, Replication};
 use crate::databases::files::file::{File, Line};
@@ -88,7 +88,7 @@ fn row<'a>(
 impl<'a> Status<'a> {
     pub(super) fn read(files: &[File<'a>], notes: &mut Vec<String>) -> Result<Self, String> {
         let (mut status, mut rows, mut known) =
-            (Self::default(), Vec::<Row<'a>>::new(), SortedMap::new());
+            (Self::default(), Vec::<Row<'a>>::new(), BTreeMap::new());
         for file in files {
             for row in status.rows(*file)? {
                 let index = *known.entry(row.node.name.clone()).or_insert(rows.len());
@@ -164,8 +164,8 @@ impl<'a> Status<'a> {
     }
 
     /// The number of nodes in each data centre.
-    pub(super) fn centres(&self) -> SortedMap<&str, usize> {
-        let mut centres = SortedMap::new();
+    pub(super) fn centres(&self) -> BTreeMap<&str, usize> {
+        let mut centres = BTreeMap::new();
         for node in &self.nodes {
             *centres.entry(&node.region[..]).or_default() += 1;
         }
@@ -176,7 +176,7 @@ impl<'a> Status<'a> {
         let (Some(line), true) = (self.effective, self.shares.iter().all(Option::is_some)) else {
             return Ownership::Hidden;
         };
-        let mut sums: SortedMap<&str, f64> = SortedMap::new();
+        let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
         for (node, share) in self.nodes.iter().zip(self.shares.iter().flatten()) {
             *sums.entry(&node.region).or_default() += share;
         }

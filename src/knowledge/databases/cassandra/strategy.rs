@@ -1,6 +1,7 @@
 //! The option `replication` of a keyspace, which statements of CQL and the table `system_schema.keyspaces` both have.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 /// How a keyspace is replicated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Strategy {
@@ -12,7 +13,7 @@ pub enum Strategy {
     Simple(u16),
     /// A number of replicas for each data centre.
     NetworkTopology {
-        counts: SortedMap<String, u16>,
+        counts: BTreeMap<String, u16>,
         /// The number for the data centres that `counts` lacks. The server expands it, so only statements have it.
         default: Option<u16>,
     },
@@ -33,7 +34,7 @@ impl Strategy {
     pub fn parse<'a>(
         options: impl IntoIterator<Item = (&'a String, &'a String)>,
     ) -> Result<Self, StrategyError<'a>> {
-        let (mut class, mut factor, mut counts) = ("", None, SortedMap::new());
+        let (mut class, mut factor, mut counts) = ("", None, BTreeMap::new());
         for (key, value) in options {
             let count = || value.trim().parse().map_err(|_| StrategyError::Count(value));
             match key.as_str() {

@@ -5,9 +5,9 @@ use quorate_harness::protocol::{Replacement, Upkeep};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::support::wording::counted;
 
-use crate::compat::interned;
 use crate::databases::settings::behaviour::{Meaning, word};
 use crate::databases::settings::{Assumption, DatabaseSetting, DatabaseSettings, Value};
+use crate::interned;
 
 pub(super) const GC_GRACE: DatabaseSetting = DatabaseSetting::word(
     "gc_grace_seconds",

@@ -3,6 +3,7 @@
 use std::hash::BuildHasher as _;
 
 use rustc_hash::FxBuildHasher;
+use saphyr_parser::{Event, Parser};
 
 use crate::cluster::Unknown;
 use crate::databases::files::file::File;
@@ -77,6 +78,55 @@ pub(crate) fn assumption(name: &str, value: &str) -> Option<String> {
     (!is_known).then(|| format!("the key {name} has no bearing on the quorum"))
 }
 
+/// A YAML mapping as Cassandra's own file has it, however it was written: each key starts a line, without quotes, and only
+/// nested ones are indented. A key stays on its line, unless it shares that. `None` if the text is no such mapping.
+pub(super) fn in_usual_form(text: &str) -> Option<String> {
+    let (mut form, mut line) = (String::new(), 1);
+    let mut anchored = std::collections::BTreeMap::new();
+    // For each open collection, whether a key comes next; `None` in a list.
+    let mut open: Vec<Option<bool>> = Vec::new();
+    for event in Parser::new_from_str(text) {
+        let (event, span) = event.ok()?;
+        let (scalar, opened) = match event {
+            Event::Scalar(value, _, anchor, _) => {
+                anchored.insert(anchor, value.to_string());
+                (Some(value.to_string()), None)
+            }
+            Event::Alias(anchor) => (anchored.get(&anchor).cloned(), None),
+            Event::MappingStart(..) => (None, Some(Some(true))),
+            Event::SequenceStart(..) => (None, Some(None)),
+            Event::MappingEnd | Event::SequenceEnd => {
+                open.pop();
+                continue;
+            }
+            _ => continue,
+        };
+        let expects_key = open.last().copied().flatten();
+        match (scalar, expects_key) {
+            // The file is inside another one, such as a ConfigMap.
+            (Some(value), _) if value.trim().contains('\n') || open.is_empty() => return None,
+            (Some(value), Some(false)) => form += &format!(" {}", value.trim()),
+            (Some(word), _) => {
+                let breaks =
+                    span.start.line().saturating_sub(line).max(usize::from(!form.is_empty()));
+                line += breaks;
+                let margin = "\n".repeat(breaks) + &"  ".repeat(open.len() - 1);
+                form += &if expects_key.is_some() {
+                    format!("{margin}{word}:")
+                } else {
+                    format!("{margin}- {word}")
+                };
+            }
+            (None, _) => {}
+        }
+        if let Some(Some(expects_key)) = open.last_mut() {
+            *expects_key = !*expects_key;
+        }
+        open.extend(opened);
+    }
+    Some(form)
+}
+
 pub(super) fn unknowns(file: File<'_>) -> Vec<Unknown> {
     let is_key = |name: &str| {
         !name.is_empty()
@@ -93,4 +143,42 @@ pub(super) fn unknowns(file: File<'_>) -> Vec<Unknown> {
         Some(if name == "auto_bootstrap" { unknown.stated() } else { unknown })
     };
     file.text.lines().zip(1..).filter_map(of_line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_counts_however_it_is_written() {
+        let causes = |text: &str| {
+            let text = &in_usual_form(text).expect(text);
+            unknowns(File { path: "cassandra.yaml", text }).len()
+        };
+        for key in
+            ["commit_failure_policy", "'commit_failure_policy'", "\"commit_failure_policy\" "]
+        {
+            for (value, count) in [
+                ("ignore", 1),
+                ("'ignore' # stop", 1),
+                ("\n     ignore", 1),
+                ("*bad", 1),
+                ("stop", 0),
+            ] {
+                for indent in ["", "  "] {
+                    let text =
+                        format!("{indent}cluster_name: &bad ignore\n{indent}{key}: {value}\n");
+                    assert_eq!(causes(&text), count, "{text}");
+                }
+            }
+        }
+        assert_eq!(causes(r#"{"num_tokens": 16, "commit_failure_policy": "ignore"}"#), 1);
+        assert_eq!(causes("seed_provider:\n- commit_failure_policy: ignore"), 0);
+    }
+
+    #[test]
+    fn a_key_keeps_its_line() {
+        let form = in_usual_form("# one\n\n  a : 1\n  b:\n    'c': [2]\n");
+        assert_eq!(form.as_deref(), Some("\n\na: 1\nb:\n  c:\n    - 2"));
+    }
 }

@@ -73,7 +73,7 @@ impl RealCluster {
     }
 
     /// The settings that `quorate explain` takes for three such nodes; `None` if it has none for these modes.
-    pub(crate) fn database_config(&self) -> Option<DatabaseConfig> {
+    pub fn database_config(&self) -> Option<DatabaseConfig> {
         let mut config = config_in_modes(self, 3)?;
         config.settings.extend(given(self.system.surroundings));
         Some(config)

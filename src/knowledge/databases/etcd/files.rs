@@ -1,7 +1,7 @@
 //! etcd: `etcdctl member list`, with what else `etcdctl` prints about the members. Each may be simple, a table, or JSON.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::Value;
 
 use super::health::{self, LAG_MAX, Report, address, alarm, cells};
@@ -39,7 +39,7 @@ struct Member<'a> {
 #[derive(Default)]
 struct Output<'a> {
     /// The members by their IDs.
-    members: SortedMap<u64, Member<'a>>,
+    members: BTreeMap<u64, Member<'a>>,
     reports: Vec<Report<'a>>,
     alarms: Vec<Impairment>,
     /// A line in which `etcdctl` says that some endpoint has failed.
@@ -90,7 +90,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         unstarted.map(|(id, _)| format!("{id:x}")),
     );
     // A member has no name before it starts, and nothing keeps two from having the same.
-    let mut names = SortedSet::new();
+    let mut names = BTreeSet::new();
     for (id, Member { node, peers, .. }) in &mut output.members {
         if node.name.is_empty() || !names.insert(node.name.clone()) {
             node.name = format!("{id:x}");
@@ -101,7 +101,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let impairments = output.apply_reports(&mut notes)?;
     knowledge.unknowns.extend(output.unknowns());
     let mut nodes: Vec<Node> = output.members.into_values().map(|member| member.node).collect();
-    nodes.stable_sort_by(|one, other| one.name.cmp(&other.name));
+    nodes.sort_by(|one, other| one.name.cmp(&other.name));
     if nodes.iter().any(|node| node.origins.role == Origin::Assumed) {
         knowledge
             .unknowns
@@ -227,7 +227,7 @@ impl<'a> Output<'a> {
     /// Without a list, an endpoint that tells no ID gets a number.
     fn add_endpoints_as_members(&mut self) {
         let mut reports: Vec<&Report<'a>> = self.reports.iter().collect();
-        reports.stable_sort_by_key(|report| report.status.is_none());
+        reports.sort_by_key(|report| report.status.is_none());
         for (number, Report { line, endpoint, status, .. }) in (0..).zip(reports) {
             if self.members.values().all(|member| !member.clients.contains(endpoint)) {
                 let (id, is_learner) = status.map_or((number, false), |it| (it.id, it.is_learner));
@@ -272,7 +272,7 @@ impl<'a> Output<'a> {
     fn apply_reports(&mut self, notes: &mut Vec<String>) -> Result<Vec<Impairment>, String> {
         let statuses = || self.reports.iter().filter_map(|report| report.status);
         let leader = statuses().filter(|status| status.is_leader).max_by_key(|status| status.term);
-        let (mut impairments, mut lagging) = (self.alarms.clone(), SortedSet::new());
+        let (mut impairments, mut lagging) = (self.alarms.clone(), BTreeSet::new());
         for report in &self.reports {
             impairments.extend(report.alarm.clone());
             let id = self.subject(report);

@@ -1,6 +1,6 @@
 //! Kafka: what its tools print, together with the properties of brokers and producers.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::internal;
 use super::properties::{
@@ -111,9 +111,9 @@ impl Cluster<'_> {
     }
 
     /// Each broker with a line that shows it.
-    fn brokers(&self) -> SortedMap<u32, Line<'_>> {
+    fn brokers(&self) -> BTreeMap<u32, Line<'_>> {
         let (output, properties) = (&self.output, &self.properties);
-        let mut brokers: SortedMap<_, _> =
+        let mut brokers: BTreeMap<_, _> =
             output.listed.iter().map(|(id, (_, line))| (*id, *line)).collect();
         for partition in self.partitions() {
             for id in &partition.replicas {
@@ -131,8 +131,8 @@ impl Cluster<'_> {
     }
 
     /// Whether each broker is down, as far as a line shows it.
-    fn states(&self) -> SortedMap<u32, (bool, Line<'_>)> {
-        let mut states = SortedMap::new();
+    fn states(&self) -> BTreeMap<u32, (bool, Line<'_>)> {
+        let mut states = BTreeMap::new();
         for partition in self.partitions().filter(|one| one.leader.is_some()) {
             states.extend(partition.in_sync.iter().map(|id| (*id, (false, partition.line))));
         }
@@ -151,7 +151,7 @@ impl Cluster<'_> {
         states
     }
 
-    fn nodes(&self, deployment: &mut Deployment) -> SortedMap<u32, Node> {
+    fn nodes(&self, deployment: &mut Deployment) -> BTreeMap<u32, Node> {
         let (output, brokers, states) = (&self.output, self.brokers(), self.states());
         let mut controllers = output.controllers.clone();
         if controllers.is_empty() {
@@ -188,7 +188,7 @@ impl Cluster<'_> {
             (node.is_down, node.origins.state) = state(id);
             (*id, node)
         };
-        let nodes: SortedMap<u32, Node> = brokers.iter().chain(&controllers).map(node).collect();
+        let nodes: BTreeMap<u32, Node> = brokers.iter().chain(&controllers).map(node).collect();
         let unplaced = nodes.keys().filter(|id| !racks.is_empty() && !racks.contains_key(id));
         let text = if has_racks {
             "Nodes without a known rack count as one more rack"
@@ -201,7 +201,7 @@ impl Cluster<'_> {
     }
 
     /// Adds what is open about the controllers.
-    fn add_controllers(&self, nodes: &SortedMap<u32, Node>, knowledge: &mut Knowledge) {
+    fn add_controllers(&self, nodes: &BTreeMap<u32, Node>, knowledge: &mut Knowledge) {
         for (id, (host, _)) in &self.properties.controllers {
             knowledge.locate(&id.to_string(), host);
         }
@@ -234,7 +234,7 @@ impl Cluster<'_> {
     }
 
     /// The values that brokers may have for a setting. A file that does not show whom it belongs to can only add one.
-    fn values(&self, index: usize) -> SortedMap<u64, Origin> {
+    fn values(&self, index: usize) -> BTreeMap<u64, Origin> {
         let mut values = self.properties.values[index].clone();
         if values.is_empty() {
             values.insert(SETTINGS[index].default, Origin::Assumed);
@@ -249,7 +249,7 @@ impl Cluster<'_> {
     fn configure(&self, dataset: &mut Dataset, topic: &Topic<'_>, has_all_files: bool) {
         for index in [MINIMUM, UNCLEAN, FLUSH] {
             let (setting, values) = (&SETTINGS[index], self.values(index));
-            let ends = values.first().zip(values.last());
+            let ends = values.first_key_value().zip(values.last_key_value());
             let Some((least, most)) = ends else { continue };
             let (weakest, origin) = if index == MINIMUM { least } else { most };
             let (value, origin) = match topic.settings[index] {

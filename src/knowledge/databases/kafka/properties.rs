@@ -1,6 +1,6 @@
 //! The properties files of brokers and of clients. The same name means nothing in the file of the wrong one.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use crate::databases::files::file::{File, Line, property, without_breaks};
 use crate::topology::Origin;
@@ -89,16 +89,16 @@ pub(super) fn value(line: Line<'_>, index: usize, text: &str) -> Result<u64, Str
 #[derive(Default)]
 pub(super) struct Properties<'a> {
     /// The brokers whose files are given, as far as they have IDs.
-    pub(super) brokers: SortedMap<u32, Line<'a>>,
+    pub(super) brokers: BTreeMap<u32, Line<'a>>,
     pub(super) has_broker_file: bool,
     /// Whether a broker is a controller, too.
     pub(super) is_combined: bool,
     pub(super) has_zookeeper: bool,
-    pub(super) racks: SortedMap<u32, (&'a str, Line<'a>)>,
+    pub(super) racks: BTreeMap<u32, (&'a str, Line<'a>)>,
     /// The controllers with their hosts.
-    pub(super) controllers: SortedMap<u32, (&'a str, Line<'a>)>,
+    pub(super) controllers: BTreeMap<u32, (&'a str, Line<'a>)>,
     /// The values that brokers have for each of [`SETTINGS`].
-    pub(super) values: [SortedMap<u64, Origin>; SETTINGS.len()],
+    pub(super) values: [BTreeMap<u64, Origin>; SETTINGS.len()],
     /// The weakest `acks` of any producer, as an index into [`ACKS`].
     pub(super) acks: Option<(usize, Line<'a>)>,
     /// A line with which a client asks for transactions.
@@ -197,7 +197,7 @@ impl<'a> Properties<'a> {
     }
 
     fn add_controllers(&mut self, line: Line<'a>, text: &'a str) -> Result<(), String> {
-        let mut own = SortedMap::new();
+        let mut own = BTreeMap::new();
         for voter in text.split(',').map(without_breaks).filter(|voter| !voter.is_empty()) {
             let (id, address) = voter.split_once('@').unwrap_or((voter, ""));
             let host = address.rsplit_once(':').map_or(address, |(host, _)| host);

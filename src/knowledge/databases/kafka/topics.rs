@@ -1,8 +1,7 @@
 //! What the tools of Kafka print: topics, brokers, and the quorum of controllers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use serde_json::Value;
 
 use super::properties::{SETTINGS, value};
@@ -14,15 +13,15 @@ const LAG_MAX_MS: i64 = 10_000;
 
 #[derive(Default)]
 pub(super) struct Output<'a> {
-    pub(super) topics: SortedMap<&'a str, Topic<'a>>,
+    pub(super) topics: BTreeMap<&'a str, Topic<'a>>,
     /// Whether each broker in a list of brokers is fenced.
-    pub(super) listed: SortedMap<u32, (bool, Line<'a>)>,
-    pub(super) racks: SortedMap<u32, (&'a str, Line<'a>)>,
-    pub(super) controllers: SortedMap<u32, Line<'a>>,
+    pub(super) listed: BTreeMap<u32, (bool, Line<'a>)>,
+    pub(super) racks: BTreeMap<u32, (&'a str, Line<'a>)>,
+    pub(super) controllers: BTreeMap<u32, Line<'a>>,
     /// Whether all controllers keep up with their leader, and the line that says so.
     pub(super) quorum_is_whole: Option<(bool, Line<'a>)>,
     /// The lines that were read, by their paths and numbers.
-    pub(super) lines: SortedSet<(&'a str, usize)>,
+    pub(super) lines: BTreeSet<(&'a str, usize)>,
 }
 
 #[derive(Default)]
@@ -33,14 +32,14 @@ pub(super) struct Topic<'a> {
     /// ZooKeeper, which only 2.8 can.
     pub(super) shows_inherited: bool,
     pub(super) settings: [Option<(u64, Line<'a>)>; 3],
-    pub(super) partitions: SortedMap<u32, Partition<'a>>,
+    pub(super) partitions: BTreeMap<u32, Partition<'a>>,
 }
 
 pub(super) struct Partition<'a> {
     pub(super) line: Line<'a>,
     pub(super) leader: Option<u32>,
     pub(super) replicas: Vec<u32>,
-    pub(super) in_sync: SortedSet<u32>,
+    pub(super) in_sync: BTreeSet<u32>,
     /// The replicas outside of `in_sync` that may still become the leader.
     pub(super) eligible: Vec<u32>,
     pub(super) is_moving: bool,
@@ -194,7 +193,7 @@ impl<'a> Output<'a> {
             eligible: ids(field("Elr").unwrap_or_default())?,
             is_moving: fields.contains_key("Adding") || fields.contains_key("Removing"),
         };
-        let distinct: SortedSet<u32> = partition.replicas.iter().copied().collect();
+        let distinct: BTreeSet<u32> = partition.replicas.iter().copied().collect();
         if distinct.is_empty() || distinct.len() < partition.replicas.len() {
             return Err(line.wrong(field("Replicas")?, "replicas on different brokers"));
         }

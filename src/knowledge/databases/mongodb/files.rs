@@ -1,6 +1,7 @@
 //! MongoDB: the configuration of a replica set, as `rs.conf()` prints it or a script builds it, and `rs.status()`.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::javascript;
@@ -131,7 +132,7 @@ fn apply_status(deployment: &mut Deployment, status: Object<'_>) -> Result<(), S
         .map(|member| nodes.iter().position(|node| is_named(node, &member.host)))
         .collect();
     let places =
-        places.filter(|places| places.iter().collect::<SortedSet<_>>().len() == nodes.len());
+        places.filter(|places| places.iter().collect::<BTreeSet<_>>().len() == nodes.len());
     let wrong = || {
         javascript::wrong(
             status.file,
@@ -161,7 +162,7 @@ fn apply_status(deployment: &mut Deployment, status: Object<'_>) -> Result<(), S
         lagging.extend(sets.iter().flat_map(|set| &set.lagging));
     }
     if !lagging.is_empty() {
-        let lagging = Vec::from_iter(SortedSet::from_iter(lagging));
+        let lagging = Vec::from_iter(BTreeSet::from_iter(lagging));
         let set = ReplicaSet { lagging, ..ReplicaSet::new("", (0..nodes.len()).collect()) };
         datasets[0].set_placement(Placement::Listed(vec![set]), status.origin());
     }
@@ -207,7 +208,7 @@ fn replica_set<'a>(config: Object<'a>, added: &'a [Found<'a>]) -> Result<Deploym
     if members.is_empty() || !members.iter().all(Value::is_object) {
         return Err(config.wrong("members", "a list of members, printed in full"));
     }
-    let (mut nodes, mut hosts, mut notes) = (Vec::new(), SortedSet::new(), Vec::new());
+    let (mut nodes, mut hosts, mut notes) = (Vec::new(), BTreeSet::new(), Vec::new());
     let (mut delayed, mut hidden) = (Vec::new(), Vec::new());
     let is_new = |(_, new): &&Found<'_>| members.iter().all(|member| member["host"] != new["host"]);
     let added = added.iter().filter(is_new).map(|(file, value)| Object { file: *file, value });

@@ -2,8 +2,6 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use quorate_harness::support::sort::StableSort as _;
-
 use crate::databases::files::file::{File, Line};
 
 pub(super) const AUTOMATIC: &str = ".auto.conf";
@@ -101,7 +99,7 @@ pub(super) fn included_by(
     if matches.iter().any(|(_, path, _)| *path != matches[0].1) {
         return Err(line.wrong(line.text, "only one of the given paths to end like this one"));
     }
-    matches.stable_sort_by_key(|(.., at)| Path::new(files[*at].path).file_name());
+    matches.sort_by_key(|(.., at)| Path::new(files[*at].path).file_name());
     Ok(Some(matches.into_iter().map(|(.., at)| at).collect()))
 }
 

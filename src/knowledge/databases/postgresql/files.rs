@@ -1,6 +1,6 @@
 //! PostgreSQL: `postgresql.conf` and `postgresql.auto.conf`, of the primary and perhaps of its standbys.
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::conf::{AUTOMATIC, expanded, included_by, split, truth, value};
 use super::patroni;
@@ -68,7 +68,7 @@ struct Value<'a> {
 /// A file with those that it includes, or the part of it that `ALTER SYSTEM` has written.
 #[derive(Clone, Default)]
 struct Layer<'a> {
-    values: SortedMap<String, Value<'a>>,
+    values: BTreeMap<String, Value<'a>>,
     /// The included files that are not given.
     missing: Vec<String>,
     /// Whether it has parameters that a whole configuration has, rather than an excerpt.
@@ -156,9 +156,9 @@ impl Nodes<'_> {
         name: &str,
         default: &str,
         parse: impl Fn(Line<'_>, &str) -> Result<T, String>,
-    ) -> Result<SortedMap<T, Origin>, String> {
+    ) -> Result<BTreeMap<T, Origin>, String> {
         let has_primary = self.0.iter().any(|layer| !layer.is_standby);
-        let mut all = SortedMap::new();
+        let mut all = BTreeMap::new();
         for layer in &self.0 {
             let (line, text, origin) = match layer.values.get(name) {
                 Some(Value { line, text, may_be_replaced: true }) => {
@@ -237,7 +237,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         (Nodes(layers), Dataset::default(), Deployment::default());
     let Deployment { notes, knowledge, .. } = &mut deployment;
     let list = nodes.configure(&mut dataset, notes)?;
-    let missing: SortedSet<&String> = nodes.0.iter().flat_map(|it| &it.missing).collect();
+    let missing: BTreeSet<&String> = nodes.0.iter().flat_map(|it| &it.missing).collect();
     let remedy = missing
         .first()
         .map_or("give only the files of the primary".to_owned(), |it| format!("add {it}"));

@@ -1,8 +1,7 @@
 //! Parses the configuration of one Redis server or Sentinel.
 
+use std::collections::BTreeMap;
 use std::path::Path;
-
-use quorate_harness::support::sorted::SortedMap;
 
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::is_loopback;
@@ -50,7 +49,7 @@ pub(super) struct Process<'a> {
     pub(super) max_lag: Option<u32>,
     pub(super) included: Vec<&'a str>,
     /// The last line of each directive, by its name. `slave` in a name has become `replica`.
-    lines: SortedMap<String, Line<'a>>,
+    lines: BTreeMap<String, Line<'a>>,
 }
 
 #[derive(Default)]

@@ -1,7 +1,6 @@
 //! Redis: the `redis.conf` of servers, and the `sentinel.conf` of their Sentinels.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::conf::{self, Address, Process, SYNCS};
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Unknown};
@@ -75,10 +74,10 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     note_on(
         &mut notes,
         "Included files count only if they are given, too",
-        included.collect::<SortedSet<_>>(),
+        included.collect::<BTreeSet<_>>(),
     );
     let addresses = servers.iter().filter_map(|server| server.address(members.is_local));
-    let repeated = addresses.clone().count() - addresses.collect::<SortedSet<_>>().len();
+    let repeated = addresses.clone().count() - addresses.collect::<BTreeSet<_>>().len();
     let distinct = servers.len() - repeated;
     let (unknowns, stand_ins) = (members.unknowns(distinct), members.stand_ins());
     let nodes = members.nodes(&mut notes);
@@ -113,7 +112,7 @@ struct Members<'a> {
     /// Whether the host of some Sentinel is unknown, or a guess.
     has_unplaced: bool,
     /// The processes by their addresses, and by whether they are Sentinels.
-    known: SortedMap<(Address<'a>, bool), (Role, NodeOrigins)>,
+    known: BTreeMap<(Address<'a>, bool), (Role, NodeOrigins)>,
     /// Those without a known address, named after their files.
     unknown: Vec<Node>,
 }
@@ -185,14 +184,14 @@ impl<'a> Members<'a> {
         notes: &mut Vec<String>,
     ) {
         let seen = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.replicas);
-        let mut unclaimed: SortedMap<Address<'a>, Line<'a>> = seen.copied().collect();
+        let mut unclaimed: BTreeMap<Address<'a>, Line<'a>> = seen.copied().collect();
         unclaimed.retain(|address, _| !self.known.contains_key(&(*address, false)));
         self.known.extend(unclaimed.iter().map(|(address, line)| {
             ((*address, false), (Role::Voter, NodeOrigins::member(line.origin())))
         }));
         let mut replicas: Vec<_> =
             servers.iter().filter(|server| server.primary.is_some()).collect();
-        replicas.stable_sort_by_key(|replica| replica.address(self.is_local).is_none());
+        replicas.sort_by_key(|replica| replica.address(self.is_local).is_none());
         let mut guessed = Vec::new();
         for replica in replicas {
             let role = if replica.is_passive { Role::Passive } else { Role::Voter };
@@ -231,7 +230,7 @@ impl<'a> Members<'a> {
         self.known.extend(peers.clone().map(|(address, _, line)| {
             ((*address, true), (Role::Sentinel, NodeOrigins::member(line.origin())))
         }));
-        let by_id: SortedMap<_, _> =
+        let by_id: BTreeMap<_, _> =
             peers.filter_map(|(address, id, _)| Some(((*id)?, *address))).collect();
         let mut homeless = Vec::new();
         for process in sentinels {
@@ -245,7 +244,7 @@ impl<'a> Members<'a> {
             }
         }
         self.has_unplaced = !homeless.is_empty();
-        let hosts = |is_sentinel| -> SortedSet<&'a str> {
+        let hosts = |is_sentinel| -> BTreeSet<&'a str> {
             self.known.keys().filter(|key| key.1 == is_sentinel).map(|key| key.0.0).collect()
         };
         let (servers, watched) = (hosts(false), hosts(true));
@@ -272,7 +271,7 @@ impl<'a> Members<'a> {
 
     /// One node for each host. Processes on loopback addresses stand for machines, so each is a node.
     fn nodes(self, notes: &mut Vec<String>) -> Vec<Node> {
-        let (mut nodes, mut crowded) = (Vec::<Node>::new(), SortedSet::new());
+        let (mut nodes, mut crowded) = (Vec::<Node>::new(), BTreeSet::new());
         for (((host, port), _), (role, origins)) in self.known {
             let name = if is_loopback(host) { format!("{host}:{port}") } else { host.to_owned() };
             let Some(node) = nodes.last_mut().filter(|node| node.name == name) else {
@@ -286,7 +285,7 @@ impl<'a> Members<'a> {
                 }
                 None => node.roles.push(role),
             }
-            node.roles.stable_sort();
+            node.roles.sort();
             if origins.role == Origin::Assumed {
                 node.origins.role = Origin::Assumed;
             }
@@ -305,7 +304,7 @@ fn dataset(
     // Any server can become the primary, so the worst value counts. That is the least one, as these are numbered.
     let mut differing = Vec::new();
     let mut weakest = |name, value: fn(&Process<'_>) -> usize| {
-        let mut values: SortedMap<usize, Origin> =
+        let mut values: BTreeMap<usize, Origin> =
             servers.iter().map(|server| (value(server), server.origin(name))).collect();
         differing.extend((values.len() > 1).then_some(name));
         let (worst, origin) =
@@ -331,8 +330,8 @@ fn dataset(
     }
     note_on(notes, "Where servers differ, the worst value counts", differing);
     let quorum = |one: &&Process<'_>| Some((one.sentinel.as_ref()?.quorum, one.membership()));
-    let quorums: SortedMap<u32, Origin> = sentinels.iter().filter_map(quorum).collect();
-    match quorums.last() {
+    let quorums: BTreeMap<u32, Origin> = sentinels.iter().filter_map(quorum).collect();
+    match quorums.last_key_value() {
         Some((greatest, origin)) => {
             dataset.set("quorum", greatest, origin.clone());
             dataset.set_origin("no-failover", origin.clone());

@@ -1,6 +1,5 @@
 //! The members and shards of Redis Cluster, as `CLUSTER NODES` lists them.
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{Nanos, SECOND};
 
 use crate::cluster::view::{Peer, Stored, View};
@@ -78,7 +77,7 @@ impl<'a> Line<'a> {
 pub fn read(list: &str, own: &Peer, view: &mut View) -> Option<()> {
     let mut lines: Vec<Line<'_>> = list.lines().map(Line::parse).collect::<Option<_>>()?;
     lines.retain(|line| !line.has("handshake"));
-    lines.stable_sort_by_key(|line| (line.host, line.port));
+    lines.sort_by_key(|line| (line.host, line.port));
     let myself = lines.iter().position(|line| line.has("myself"))?;
     lines[myself].id.clone_into(&mut view.own);
     view.members = lines.iter().map(Line::peer).collect();

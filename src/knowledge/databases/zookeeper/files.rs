@@ -1,6 +1,6 @@
 //! ZooKeeper: `zoo.cfg`, and its dynamic part.
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::server::ServerLine;
 use crate::cluster::{Dataset, Deployment, Knowledge, Unknown};
@@ -37,8 +37,8 @@ fn server_id(name: &str) -> Option<u64> {
 }
 
 /// The last line for each name.
-type Properties<'a> = SortedMap<&'a str, (Line<'a>, &'a str)>;
-type Servers<'a> = SortedMap<u64, (Line<'a>, Node)>;
+type Properties<'a> = BTreeMap<&'a str, (Line<'a>, &'a str)>;
+type Servers<'a> = BTreeMap<u64, (Line<'a>, Node)>;
 
 /// The settings whose names end with a number.
 const NUMBERED: [&str; 3] = ["server", "weight", "group"];
@@ -115,7 +115,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let (mut knowledge, mut notes, mut nodes) = (Knowledge::default(), Vec::new(), Vec::new());
     let find = |name: &str| all.iter().find_map(|properties| properties.get(name));
     let servers = common_servers(&all)?;
-    let hosts: SortedSet<&str> = servers.values().map(|(_, node)| node.name.as_str()).collect();
+    let hosts: BTreeSet<&str> = servers.values().map(|(_, node)| node.name.as_str()).collect();
     for (id, (_, node)) in &servers {
         let name =
             if hosts.len() < servers.len() { format!("server.{id}") } else { node.name.clone() };

@@ -1,8 +1,9 @@
 //! ZooKeeper: observers, hierarchical quorums, and the read-only mode.
 
+use std::collections::BTreeSet;
+
 use quorate_harness::protocol::Protocol;
 use quorate_harness::quorum::Formula;
-use quorate_harness::support::sorted::SortedSet;
 
 use crate::databases::settings::behaviour::{Behaviour, ModeSettings};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
@@ -61,7 +62,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
 /// A quorum has more than half of the weight in more than half of the groups that have any.
 fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     let weighty = replicas.such(|node| node.votes() && node.weight > 0);
-    let groups: SortedSet<&String> =
+    let groups: BTreeSet<&String> =
         weighty.iter().map(|node| &replicas.topology.nodes[*node].group).collect();
     let group = |name: &String| {
         replicas.weighted_majority(&replicas.such(|node| node.votes() && node.group == *name))

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::{plural, some_of};
 
 use super::ends::Ends;
@@ -107,7 +106,7 @@ impl<'a> Reconfiguration<'a> {
         let (dead, mut live): (Vec<Node>, Vec<Node>) =
             lacking(own, target).into_iter().rev().partition(|node| node.is_down);
         // Otherwise a node that is about to go might take over.
-        live.stable_sort_by_key(|node| node.is(Role::Primary));
+        live.sort_by_key(|node| node.is(Role::Primary));
         let mut moves: Vec<Move> = dead.into_iter().map(Move::Remove).collect();
         moves.extend(lacking(target, own).into_iter().map(Move::Add));
         moves.extend(live.into_iter().map(Move::Remove));

@@ -20,7 +20,6 @@ use state::Transition;
 
 /// A change of a dataset.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Change {
     /// What holds before it.
     pub before: Answer,
@@ -34,22 +33,17 @@ pub struct Change {
     /// Steps after each of which nothing can; `None` if none were found.
     pub steps: Option<Vec<String>>,
     /// These steps in full. If there are none, it may have steps of which one leads to the hazard.
-    #[doc(hidden)]
     pub plan: Vec<Step>,
     /// What to know before following the plan.
-    #[doc(hidden)]
     pub notes: Vec<String>,
     /// The plan as a workload, if a runbook can have its steps.
-    #[doc(hidden)]
     pub runbook: Option<String>,
     /// Whether the hazard is the present state of the cluster.
-    #[doc(hidden)]
     pub is_blocked: bool,
 }
 
 /// What can go wrong during a change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Hazard {
     /// What happens, as a clause.
     pub what: String,

@@ -12,7 +12,7 @@ use crate::workloads::File;
 /// What is left of the guarantee under a plan in this form; `None` if that is at least `least`. Unlike the search for steps, the
 /// analysis of runbooks also follows writes that have failed.
 pub(super) fn breach(workload: &str, least: Condition) -> Option<Promise> {
-    let workload = File::parse("".as_ref(), workload).ok()?.to_simulated_spec().ok()?;
+    let workload = File::parse("".as_ref(), workload).ok()?.resolve().ok()?;
     Some(workload.promise()).filter(|left| left.condition < least)
 }
 

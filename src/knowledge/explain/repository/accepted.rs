@@ -2,15 +2,14 @@
 
 use std::path::Path;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::list;
 use serde::{Deserialize, Serialize};
 
-use super::{Finding, Gate, Level, Report, earlier};
+use super::{Finding, Gate, Level, Report};
 use crate::toml_file::TomlFile;
 
 /// A file without a version has version 1, which lacks `deployed_by` and `text`. Version 2 lacks `key`.
-const VERSION: i64 = 3;
+const VERSION: i64 = quorate_stored::accepted::VERSION;
 const NO_CLUSTER: &str = "no-cluster";
 
 /// The names of all rules.
@@ -59,7 +58,10 @@ impl Entry {
     fn names(&self, finding: &Finding) -> bool {
         let has_key = finding.key.as_ref().is_some_and(|key| match &self.key {
             Some(own) => own == key,
-            None => self.text.as_ref().is_some_and(|text| earlier::stood_for(text, key)),
+            None => self
+                .text
+                .as_ref()
+                .is_some_and(|text| quorate_stored::accepted::stood_for(text, key)),
         });
         (has_key || self.text.as_ref() == Some(&finding.text))
             && self.dataset.is_none() == finding.datasets.is_empty()
@@ -166,7 +168,7 @@ pub(super) fn extended(text: &str, report: &Report, reason: &str) -> Result<Stri
     let mut accept: Vec<Entry> =
         report.open(Level::Error).chain(report.open(Level::Unknown)).map(of_finding).collect();
     accept.extend(matches!(report.gate(), Gate::NoCluster).then(|| entry(".", NO_CLUSTER)));
-    accept.stable_sort();
+    accept.sort();
     accept.dedup();
     if accept.is_empty() {
         return Ok(text.to_owned());

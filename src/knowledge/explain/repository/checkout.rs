@@ -5,7 +5,6 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::some_of;
 use rayon::prelude::*;
 use walkdir::{DirEntry, WalkDir};
@@ -110,7 +109,7 @@ impl Checkout {
             Some(code::lines(&name, &text))
         };
         let mut code: Vec<_> = paths.par_iter().filter_map(of_code).flatten().collect();
-        code.stable_sort_by_key(|found| found.line.path.clone());
+        code.sort_by_key(|found| found.line.path.clone());
         let mut checkout =
             Self::of_texts(texts, Input { root: Some(root.to_owned()), may_fetch, code });
         let unread = unread.into_iter().map(|(file, why)| {
@@ -177,7 +176,7 @@ impl Checkout {
         };
         let mut all: Vec<&Cluster> = self.clusters.iter().collect();
         // A variant of a file has a longer name.
-        all.stable_sort_by_key(|it| {
+        all.sort_by_key(|it| {
             (
                 it.deployment.is_err() && it.services.is_none(),
                 it.is_single,

@@ -1,8 +1,8 @@
 //! The findings about one cluster.
 
+use std::collections::BTreeSet;
 use std::hash::BuildHasher as _;
 
-use quorate_harness::support::sorted::SortedSet;
 use rustc_hash::FxBuildHasher;
 
 use super::{Examined, Finding, Level, Lint, State, key};
@@ -73,7 +73,7 @@ impl Judged {
 impl Deployment {
     /// The datasets of a group.
     pub(in crate::explain) fn datasets_of<'a>(&'a self, group: &Group) -> Vec<&'a Dataset> {
-        let names: SortedSet<&str> = group.datasets.iter().map(String::as_str).collect();
+        let names: BTreeSet<&str> = group.datasets.iter().map(String::as_str).collect();
         let needed = if group.is_only_needed { &self.dependencies[..] } else { &[] };
         let own =
             self.datasets.iter().filter(|it| needed.iter().all(|other| other.name != it.name));
@@ -422,8 +422,8 @@ impl Lint<'_> {
     }
 
     /// Each requirement that is missed, with its dataset; `None` if the database has no such cluster.
-    fn misses(self, deployment: &Deployment) -> Option<SortedSet<(&'static str, Vec<String>)>> {
-        let (review, mut all) = (deployment.survey(self.question).ok()?, SortedSet::new());
+    fn misses(self, deployment: &Deployment) -> Option<BTreeSet<(&'static str, Vec<String>)>> {
+        let (review, mut all) = (deployment.survey(self.question).ok()?, BTreeSet::new());
         for group in &review.groups {
             for unmet in deployment.unmet_by_rule(group, self.requirements) {
                 all.extend(
@@ -458,7 +458,7 @@ impl Lint<'_> {
             let others = (unknown.blocks != Blocks::Nothing)
                 .then(|| deployment.alternatives(system, &unknown.otherwise));
             let Some(Some(others)) = others else { return others.is_some() };
-            let is_valid = |misses: &SortedSet<_>| {
+            let is_valid = |misses: &BTreeSet<_>| {
                 misses.difference(&known).all(|(rule, _)| *rule != "invalid")
             };
             let others: Vec<_> =
@@ -511,7 +511,7 @@ impl Lint<'_> {
 
 /// The fix for a dataset that has replicas in a data centre without nodes.
 fn misnamed_centre(deployment: &Deployment, dataset: &Dataset) -> Option<String> {
-    let known: SortedSet<&str> =
+    let known: BTreeSet<&str> =
         deployment.topology.nodes.iter().map(|node| &*node.region).collect();
     let mut centres = dataset.replicas.as_ref()?.centres().iter();
     let (name, _) =

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::counted;
 use quorate_harness::uses::Method;
 
@@ -203,7 +202,7 @@ fn settings(deployment: &Deployment) -> Vec<Edit> {
             )
         }));
     }
-    all.stable_sort_by_key(|(distance, _)| *distance);
+    all.sort_by_key(|(distance, _)| *distance);
     all.into_iter().map(|(_, edit)| edit).collect()
 }
 

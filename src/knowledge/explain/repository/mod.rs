@@ -6,13 +6,12 @@
 mod accepted;
 mod against;
 mod checkout;
-mod earlier;
 mod findings;
 mod fixes;
 mod key;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use rayon::prelude::*;
 use serde::Serialize;
 
@@ -212,7 +211,7 @@ impl Report {
 
     /// Joins the findings that only differ in their datasets, and gives all paths as the user would type them.
     fn tidy(&mut self, checkout: &Checkout) {
-        self.findings.stable_sort();
+        self.findings.sort();
         self.findings.dedup_by(|next, kept| {
             let is_same =
                 (&next.state, &next.path, next.line, &next.cluster, &next.text, &next.fix)
@@ -221,15 +220,15 @@ impl Report {
                 kept.datasets.append(&mut next.datasets);
                 kept.deployed_by.append(&mut next.deployed_by);
                 for list in [&mut kept.datasets, &mut kept.deployed_by] {
-                    list.stable_sort();
+                    list.sort();
                     list.dedup();
                 }
             }
             is_same
         });
-        self.skipped.stable_sort();
+        self.skipped.sort();
         self.skipped.dedup();
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         self.notes.retain(|note| seen.insert(note.clone()));
         let paths =
             self.findings.iter_mut().flat_map(|it| it.deployed_by.iter_mut().chain([&mut it.path]));

@@ -1,6 +1,7 @@
 //! What Ceph prints about its pools, its tree and its rules.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use serde_json::Value as Json;
 
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Source, Unknown};
@@ -28,7 +29,7 @@ fn is_tree(text: &str) -> bool {
 }
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let mut folders = SortedMap::<&str, Vec<Tree>>::new();
+    let mut folders = BTreeMap::<&str, Vec<Tree>>::new();
     for (path, text) in repository.candidates() {
         let has_pools = text.contains(" min_size ")
             && Tree::of_file(path, text).lines().any(|line| is_pool(&line));
@@ -83,8 +84,8 @@ fn osds(file: &Tree) -> Vec<Osd> {
 }
 
 /// The type of bucket over which each rule spreads replicas, by its number.
-fn domains(files: &[Tree]) -> SortedMap<String, (String, Origin)> {
-    let mut all = SortedMap::new();
+fn domains(files: &[Tree]) -> BTreeMap<String, (String, Origin)> {
+    let mut all = BTreeMap::new();
     for file in files {
         let json = file
             .text()
@@ -107,7 +108,7 @@ fn domains(files: &[Tree]) -> SortedMap<String, (String, Origin)> {
     all
 }
 
-fn pool(line: &Tree, domains: &SortedMap<String, (String, Origin)>) -> Result<Dataset, String> {
+fn pool(line: &Tree, domains: &BTreeMap<String, (String, Origin)>) -> Result<Dataset, String> {
     let words: Vec<&str> = line.text().split_whitespace().collect();
     let after = |name: &str| {
         line.with_text(

@@ -1,7 +1,5 @@
 //! etcd in containers. Its options and its variables mean the same in every image.
 
-use quorate_harness::support::sort::StableSort as _;
-
 use crate::manifests::process::{Process, grouped};
 use crate::manifests::repository::Repository;
 use crate::manifests::storage::Directory;
@@ -70,7 +68,7 @@ fn members(process: &Process) -> Vec<String> {
         .split(',')
         .filter_map(|member| Some(member.split_once('=')?.0.trim().to_owned()));
     let mut names: Vec<String> = names.collect();
-    names.stable_sort();
+    names.sort();
     names.dedup();
     names.retain(|_| !list.text().starts_with('$') || list.text().matches("=http").count() > 1);
     names

@@ -5,8 +5,7 @@ mod containers;
 mod strimzi;
 mod terraform;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
 use crate::databases::kafka::internal;
@@ -174,7 +173,7 @@ impl Kafka<'_> {
         };
         let mut all = self.brokers.iter().map(of_broker).collect::<Result<Vec<_>, String>>()?;
         all.extend(all.is_empty().then_some((SETTINGS[index].default, Origin::Assumed)));
-        all.stable_sort_by_key(|(value, _)| *value);
+        all.sort_by_key(|(value, _)| *value);
         Ok(all)
     }
 
@@ -227,9 +226,9 @@ impl Kafka<'_> {
             settings: Vec::new(),
         };
         deployment.datasets.clear();
-        let mut counts = SortedMap::<&String, usize>::new();
+        let mut counts = BTreeMap::<&String, usize>::new();
         self.topics.iter().for_each(|topic| *counts.entry(&topic.name).or_default() += 1);
-        let mut seen = SortedMap::<_, usize>::new();
+        let mut seen = BTreeMap::<_, usize>::new();
         for topic in self.topics {
             // Files for different environments may each declare it, and findings are told apart by name.
             let (is_twice, path) = (counts[&topic.name] > 1, &topic.replicas.path);

@@ -3,8 +3,6 @@
 use std::ffi::OsString;
 use std::path::Path;
 
-use quorate_harness::support::sort::StableSort as _;
-
 use super::super::compose::{Project, is_whole, services};
 use super::super::repository::{beside, file_name, folder, nearest};
 use super::super::tree::{Tree, last};
@@ -154,7 +152,7 @@ impl Renderer<'_> {
             .collect();
         let mut projects: Vec<Vec<String>> =
             all.iter().map(|it| self.usual_files(&it.path)).collect();
-        projects.stable_sort();
+        projects.sort();
         projects.dedup();
         let reached = |files: &Vec<String>| {
             let mut seen = Vec::new();

@@ -4,8 +4,6 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_harness::support::sorted::SortedMap;
-
 use super::super::repository::BYTES_MAX;
 use super::super::tree::Tree;
 use super::super::yaml;
@@ -17,7 +15,7 @@ pub(in super::super) type Documents = Result<Vec<Tree>, String>;
 pub(in super::super) struct Files<'a> {
     pub(in super::super) root: &'a Path,
     pub(in super::super) texts: &'a BTreeMap<String, String>,
-    pub(in super::super) parsed: RefCell<SortedMap<String, Documents>>,
+    pub(in super::super) parsed: RefCell<BTreeMap<String, Documents>>,
 }
 
 /// The path of something in a folder.

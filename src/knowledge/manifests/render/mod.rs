@@ -16,9 +16,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
-
 use self::files::Files;
 use self::helm::{CHART, Release, Unrendered};
 use self::kustomize::{Layers, Overlay};
@@ -73,7 +70,7 @@ struct Renderer<'a> {
     /// The files of the releases whose templates fail.
     with_failing_templates: BTreeSet<String>,
     /// The folders that Argo CD has deployed, each with a hash of its changes.
-    applied: SortedSet<(String, u64)>,
+    applied: BTreeSet<(String, u64)>,
     out: Rendered,
 }
 
@@ -111,7 +108,7 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
         deployers: 0,
         with_defaults: BTreeSet::new(),
         with_failing_templates: BTreeSet::new(),
-        applied: SortedSet::new(),
+        applied: BTreeSet::new(),
         out: Rendered::default(),
     };
     let named = |names: &'static [&str]| {
@@ -251,7 +248,7 @@ impl Renderer<'_> {
             Reverse((self.makes_references(&reach), reach.paths.len(), gitops::is_reference(place)))
         };
         let mut sized: Vec<_> = starts.into_iter().map(|it| (size(&it), it)).collect();
-        sized.stable_sort_by_key(|(size, _)| *size);
+        sized.sort_by_key(|(size, _)| *size);
         for (_, (place, source)) in &sized {
             if !self.out.consumed.contains(&*place.path) {
                 self.deploy(place, source);

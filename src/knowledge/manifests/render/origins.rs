@@ -1,6 +1,6 @@
 //! Finds the line from which each value in a renderer's output came: the last input with the same path and the same value.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::super::tree::{Kind, Tree};
 
@@ -38,7 +38,7 @@ struct Input {
 
 /// The inputs by their last key, in the order in which they replace each other.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Origins(SortedMap<String, Vec<Input>>);
+pub(super) struct Origins(BTreeMap<String, Vec<Input>>);
 
 fn longer(keys: &[String], key: &str) -> Vec<String> {
     keys.iter().cloned().chain([key.to_owned()]).collect()

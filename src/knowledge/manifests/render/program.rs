@@ -1,5 +1,6 @@
 //! Runs a vendor's renderer: in an empty folder, without the user's variables and without the network, for a limited time.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -8,7 +9,6 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{env, io, thread};
 
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_middle;
 use tempfile::TempDir;
 
@@ -63,7 +63,7 @@ fn cannot(error: impl std::fmt::Display) -> String {
 /// A command that runs a program in an empty network namespace, if the machine allows that. Programs in Go use no proxy for
 /// loopback addresses, so [`NO_NETWORK`] alone lets them reach the servers of this machine.
 fn without_network(program: &Path) -> Option<Command> {
-    static WORKS: Mutex<SortedMap<PathBuf, bool>> = Mutex::new(SortedMap::new());
+    static WORKS: Mutex<BTreeMap<PathBuf, bool>> = Mutex::new(BTreeMap::new());
     let command = || {
         let mut command = Command::new("/usr/bin/unshare");
         command.args(["--map-current-user", "--net"]).arg(program);

@@ -1,6 +1,7 @@
 //! The values of the expressions in one module.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 
 use hcl_edit::Span as _;
 use hcl_edit::expr::{
@@ -9,7 +10,6 @@ use hcl_edit::expr::{
 };
 use hcl_edit::structure::Block;
 use hcl_edit::template::Element;
-use quorate_harness::support::sorted::SortedMap;
 
 use super::super::tree::{Kind, Tree, last};
 use super::{Resource, Source, blocks, label};
@@ -22,7 +22,7 @@ const TEXT_MAX: usize = 1 << 16;
 /// What names stand for in a module.
 pub(super) struct Scope<'a> {
     /// By `var` or `local`, and by name.
-    known: SortedMap<(&'static str, &'a str), (&'a Source<'a>, &'a Expression)>,
+    known: BTreeMap<(&'static str, &'a str), (&'a Source<'a>, &'a Expression)>,
     /// The values that the caller of the module gives its variables.
     inputs: Tree,
     /// What the names of its resources begin with.
@@ -51,7 +51,7 @@ pub(super) fn turns(over: &Tree, is_indexed: bool) -> Vec<Tree> {
 
 impl<'a> Scope<'a> {
     pub(super) fn new(sources: &'a [Source<'a>], call: Option<&Resource>) -> Self {
-        let mut known = SortedMap::new();
+        let mut known = BTreeMap::new();
         for (source, block) in blocks(sources) {
             for attribute in block.body.attributes() {
                 match (block.ident.as_str(), attribute.key.as_str()) {
@@ -306,7 +306,7 @@ impl<'a> Scope<'a> {
                 Some(place.with_text(&(first.items().len() + first.entries().len()).to_string()))
             }
             "merge" => {
-                let all: SortedMap<String, Tree> =
+                let all: BTreeMap<String, Tree> =
                     arguments.iter().flat_map(Tree::entries).cloned().collect();
                 Some(place.with(Kind::Map(all.into_iter().collect())))
             }

@@ -13,8 +13,8 @@ use serde::de::DeserializeOwned;
 
 use super::wrong;
 use crate::cluster::own_server::{Additions, OwnRule, SharedService, command_of};
-use crate::compat::interned;
 use crate::databases::own::functions;
+use crate::interned;
 use crate::workloads::file::File;
 use crate::workloads::resolve::Resolved;
 

@@ -1,6 +1,6 @@
 //! What a store guarantees by the description that its user gives.
 
-use quorate_harness::nemesis::{Change, FaultKind, StoreEvent};
+use quorate_harness::nemesis::{FaultAction, FaultKind, StoreEvent};
 use quorate_harness::protocol::Object;
 use quorate_harness::protocol::promise::{Condition, Hazards, Promise};
 use quorate_harness::runbook::Step;
@@ -9,7 +9,7 @@ use crate::cluster::own_server::{BySetting, Chosen, OwnServer, in_words};
 use crate::databases::live::RealCluster;
 use crate::databases::own;
 use crate::workloads::resolve::{Resolved, cluster};
-use crate::workloads::{Expectation, File, RunSpec};
+use crate::workloads::{Expectation, File, Workload};
 
 /// The server of a workload file, as `explain` and the simulator take a database.
 #[derive(Debug)]
@@ -28,7 +28,6 @@ pub struct DescribedStore {
 
 impl File {
     /// Fails unless it has a server with quorums.
-    #[doc(hidden)]
     pub fn described_store(&self) -> Resolved<DescribedStore> {
         let unknown = || {
             self.source.problem(
@@ -91,7 +90,7 @@ impl File {
     }
 }
 
-impl RunSpec {
+impl Workload {
     /// The guarantee for the objects of this run. The description is about registers.
     pub(crate) fn promise_of_described(&self, real: &RealCluster) -> Promise {
         let (hazards, registers) =
@@ -171,7 +170,7 @@ impl RunSpec {
         let steps = self.runbook().into_iter().flat_map(|runbook| &runbook.steps);
         let of_steps = steps
             .flat_map(Step::faults)
-            .filter(|fault| !matches!(fault.change, Change::Event(StoreEvent::BackUp(_))))
+            .filter(|fault| !matches!(fault.change, FaultAction::Event(StoreEvent::BackUp(_))))
             .map(|fault| fault.kind)
             .chain(self.audit_restarts_nodes().then_some(&FaultKind::CRASH));
         let mut kinds = self.nemesis.iter().map(|fault| fault.kind).chain(of_steps);

@@ -6,7 +6,6 @@ use hyper::header::{HeaderName, HeaderValue};
 use hyper::{Method, Uri};
 use quorate_harness::object::Call;
 use quorate_harness::protocol::Object;
-use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 
 use super::objects::entry_for;
@@ -142,7 +141,7 @@ fn templates(
     spec: &ClusterSpec,
     settings: &[(&str, String)],
     own_operations: &[&'static str],
-) -> Result<SortedMap<&'static str, RequestTemplate>, String> {
+) -> Result<BTreeMap<&'static str, RequestTemplate>, String> {
     const BOTH: &[&str] = &["key", "value"];
     let mut wanted: Vec<(&'static str, &[&str])> =
         offered_calls(raw, spec).iter().map(|call| (call.name, call.arguments)).collect();
@@ -156,7 +155,7 @@ fn templates(
     if let Some(name) = raw.templates.keys().find(|name| !used.contains(&name.as_str())) {
         return Err(unused(name, &used));
     }
-    let mut all = SortedMap::new();
+    let mut all = BTreeMap::new();
     for (name, arguments) in wanted {
         let variables: Vec<String> =
             arguments.iter().map(|argument| argument.to_ascii_uppercase()).collect();

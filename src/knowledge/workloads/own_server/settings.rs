@@ -273,7 +273,6 @@ pub(super) fn per_request(file: &File, settings: &NamedSettings) -> Resolved<Vec
 impl File {
     /// The setting of its server that has this name. `r` and `read` also stand for the one whose values are read quorums,
     /// and likewise for writes.
-    #[doc(hidden)]
     pub fn setting_called(&self, name: &str) -> Option<String> {
         let settings = declared(self).ok()?;
         let of_quorum = || {

@@ -1,6 +1,7 @@
 //! Delays in user space. Each node routes the packets for its peers into a TUN device. The relay reads them there, and
 //! after their delay writes them to the device of the receiver, whose packet filter sees them like any others.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::net::Ipv4Addr;
@@ -11,7 +12,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::Nanos;
 use tokio::net::unix::pipe::Receiver;
 use tokio::sync::mpsc;
@@ -48,7 +48,7 @@ impl Relay {
         let devices: Vec<Device> = devices.collect::<io::Result<_>>()?;
         let delays: Arc<[AtomicU64]> = (0..n * n).map(|_| AtomicU64::new(0)).collect();
         for (node, device) in (0..n).zip(&devices) {
-            let mut links = SortedMap::new();
+            let mut links = BTreeMap::new();
             let mut routes = format!("link set {DEVICE} mtu {MTU} txqueuelen 10000 up\n");
             for peer in peers(n, node) {
                 let (link, packets) = mpsc::channel(IN_FLIGHT_MOST);
@@ -93,7 +93,7 @@ fn destination(packet: &[u8]) -> Option<Ipv4Addr> {
 /// Passes the packets of a node to its links, each of which comes with the index of its delay.
 async fn collect(
     sent: Receiver,
-    links: SortedMap<Ipv4Addr, (usize, Link)>,
+    links: BTreeMap<Ipv4Addr, (usize, Link)>,
     delays: Arc<[AtomicU64]>,
 ) {
     let mut buffer = vec![0; MTU];

@@ -29,7 +29,6 @@ const BATCH: usize = 64;
 
 /// Which nodes the result has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Members {
     /// Those of the URL; if it has only one, or says so, all that answer.
     Usual,

@@ -1,6 +1,7 @@
 //! A node is its name, not its address: a container or a pod may return with another one. This follows the addresses, and
 //! notices when a node that was killed is back.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs as _};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
@@ -9,7 +10,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_harness::protocol::{NodeId, NodeSet};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::databases::live::{
     ADDRESS, Address, Cluster, EXISTS, Existing, READY, RealCluster,
@@ -61,7 +61,7 @@ pub(super) struct Identities {
     /// The command that succeeds once a node is back.
     ready: Option<String>,
     /// The nodes that were started and have not answered yet, each with the time of its start.
-    returning: SortedMap<NodeId, (Instant, Receiver<()>)>,
+    returning: BTreeMap<NodeId, (Instant, Receiver<()>)>,
     /// The same nodes, for the thread that looks for addresses. Only these are worth a command.
     sought: Arc<Mutex<NodeSet>>,
     /// Dropping it ends that thread.
@@ -98,7 +98,7 @@ impl Identities {
             real,
             cluster: Arc::clone(cluster),
             ready,
-            returning: SortedMap::new(),
+            returning: BTreeMap::new(),
             sought,
             _stop: stop,
         }

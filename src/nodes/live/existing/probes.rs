@@ -1,6 +1,7 @@
 //! Checks that the user's commands had an effect. Each check compares the cluster during a fault with what it did just
 //! before: a node that was silent already, or a `verify` command that succeeds anyway, shows nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use quorate_harness::client::{self, Action, Client as _, Operation, Response};
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_knowledge::databases::live::{Cluster, DELETE, RealCluster};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -69,7 +69,7 @@ enum Request {
 #[derive(Debug, Default)]
 pub(super) struct Baseline {
     /// The requests that succeeded, each with the time after which it counts as missed.
-    requests: SortedMap<(NodeId, Request), Duration>,
+    requests: BTreeMap<(NodeId, Request), Duration>,
     /// The links for which `verify` failed, as it should.
     links: Vec<Target>,
 }
@@ -128,7 +128,7 @@ impl Probe {
             Effect::Cut => (self.cluster.ids().collect(), &[Request::Health, Request::Read]),
         };
         let of_node = |node: NodeId| requests.iter().map(move |request| ((node, *request), ANSWER));
-        let all: SortedMap<_, _> = nodes.into_iter().flat_map(of_node).collect();
+        let all: BTreeMap<_, _> = nodes.into_iter().flat_map(of_node).collect();
         let mut baseline = Baseline::default();
         // A node may still be recovering from the previous fault, and without an answer nothing can confirm this one.
         for _ in 0..if self.is_first { BASELINE_ATTEMPTS } else { 1 } {
@@ -162,7 +162,7 @@ impl Probe {
             *request != Request::Read || !baseline.requests.contains_key(&(*node, Request::Health))
         });
         let (begun, mut observed) = (Instant::now(), Observed::default());
-        let mut missed = SortedSet::new();
+        let mut missed = BTreeSet::new();
         while !left.is_empty() {
             let is_last = self.is_ending.load(Ordering::Relaxed);
             for (request, answer) in self.send(left.clone()).await {
@@ -188,7 +188,7 @@ impl Probe {
     /// all nodes stall, that may be an election with another cause.
     async fn is_cut(&self, baseline: &Baseline) -> bool {
         let begun = Instant::now();
-        let mut before: SortedSet<NodeId> = SortedSet::new();
+        let mut before: BTreeSet<NodeId> = BTreeSet::new();
         loop {
             let (round, is_last) = (sleep(SILENCE), self.is_ending.load(Ordering::Relaxed));
             for link in &baseline.links {
@@ -198,7 +198,7 @@ impl Probe {
             }
             let answers = self.send(baseline.requests.clone()).await;
             let failed = answers.iter().filter(|(_, answer)| !matches!(answer, Some((true, _))));
-            let mut failing: SortedSet<NodeId> = failed.map(|((node, _), _)| *node).collect();
+            let mut failing: BTreeSet<NodeId> = failed.map(|((node, _), _)| *node).collect();
             let has_control = answers
                 .iter()
                 .any(|((node, request), _)| *request == Request::Read && !failing.contains(node));
@@ -211,7 +211,7 @@ impl Probe {
             if begun.elapsed() > CUT_MAX || is_last && !may_confirm {
                 return false;
             }
-            before = if has_control { failing } else { SortedSet::new() };
+            before = if has_control { failing } else { BTreeSet::new() };
             round.await;
         }
     }
@@ -224,7 +224,7 @@ impl Probe {
     /// Sends requests at once, each with its time limit. An answer says whether it succeeded, and how long it took.
     async fn send(
         &self,
-        requests: SortedMap<(NodeId, Request), Duration>,
+        requests: BTreeMap<(NodeId, Request), Duration>,
     ) -> Vec<((NodeId, Request), Option<(bool, Duration)>)> {
         let mut tasks = JoinSet::new();
         for ((node, request), max_wait) in requests {

@@ -10,7 +10,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
-use quorate_harness::compat::names;
 use quorate_harness::world::LiveError;
 use quorate_knowledge::databases::live::{Cluster, PASSWORD, PASSWORD_FILE, RealCluster};
 use quorate_platform::process::Process;
@@ -26,7 +25,7 @@ pub(super) fn variables(real: &RealCluster, cluster: &Cluster, (node, peer): Tar
     let mut variables = vec![
         ("NODE", member.name.clone()),
         ("NODE_IP", member.address().to_string()),
-        ("SYSTEM", names::in_fault_commands(real.system.facts().name).to_owned()),
+        ("SYSTEM", real.system.facts().name.to_owned()),
         ("UNITS", real.units()),
     ];
     let Some(peer) = peer.map(usize::from) else { return variables };

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use quorate_harness::nemesis::{Damage, DamageKind};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
@@ -29,7 +28,7 @@ pub(super) fn matching(dir: &Path, pattern: &str) -> Vec<PathBuf> {
             }
         }
     }
-    found.stable_sort();
+    found.sort();
     found
 }
 
@@ -71,7 +70,7 @@ pub(super) fn damage(dir: &Path, patterns: &[&str], damage: &Damage) -> io::Resu
             DamageKind::FlipBits => {
                 let count = rng.random_range(1..=FLIPS_MAX.min(last + 1));
                 let mut places = rand::seq::index::sample(rng, last + 1, count).into_vec();
-                places.stable_sort();
+                places.sort_unstable();
                 for place in &places {
                     file.write_all_at(
                         &[bytes[*place] ^ (1 << rng.random_range(0..8))],

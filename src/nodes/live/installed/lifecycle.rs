@@ -1,6 +1,7 @@
 //! The ways in which a node stops besides a plain kill: it is shut down, killed at a chosen moment, or gives up on a
 //! damaged file or a full disk. None of them holds up the run, which looks after them now and then.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::unix::process::ExitStatusExt as _;
@@ -10,7 +11,6 @@ use std::time::{Duration, Instant};
 
 use quorate_harness::nemesis::{Damage, Trigger};
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::world::LiveError;
 use quorate_knowledge::cluster::endpoint::Access;
 use quorate_knowledge::databases::live::{Cluster, Role};
@@ -45,7 +45,7 @@ pub(super) struct Lifecycle {
     returning: Option<Returning>,
     first_health: FirstHealth,
     /// How it has crashed when an orderly exit would have been no failure, and how often.
-    pub(super) excused_crashes: SortedMap<String, u64>,
+    pub(super) excused_crashes: BTreeMap<String, u64>,
 }
 
 /// Whether a node has been healthy since its start. It is only asked while somebody wants to know.

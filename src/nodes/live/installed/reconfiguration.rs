@@ -270,7 +270,7 @@ wait $!
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is ours");
         let file =
             File::parse("etcd.toml".as_ref(), "[system]\nname = \"etcd\"\n[cluster]\nnodes = 4\n");
-        let workload = file.expect("it is valid").to_spec().expect("it is valid");
+        let workload = file.expect("it is valid").resolve_to_run().expect("it is valid");
         let (real, place) =
             (workload.real().expect("it has one"), RunPaths::new(program, dir.path().join("run")));
         let (names, network) = (&workload.node_names, &workload.sim.network);

@@ -14,7 +14,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use quorate_harness::nemesis::{Change, Link};
+use quorate_harness::nemesis::{FaultAction, Link};
 use quorate_harness::program::Program;
 use quorate_harness::program::maelstrom::MaelstromWorkload;
 use quorate_harness::protocol::{NodeId, NodeSet};
@@ -154,8 +154,8 @@ impl Hosts for Maelstrom {
         Ok(self.network.change(links, |network, from, to| network.set_slowness(from, to, slowness)))
     }
 
-    fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
-        let Change::Messages(action) = change else { return Ok(false) };
+    fn apply_special(&mut self, change: &FaultAction) -> Result<bool, LiveError> {
+        let FaultAction::Messages(action) = change else { return Ok(false) };
         Ok(self.network.change_messages(action))
     }
 

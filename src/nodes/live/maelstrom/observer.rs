@@ -6,7 +6,7 @@ use std::sync::mpsc::Sender;
 use quorate_harness::nemesis::Link;
 use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::support::time::{Nanos, SECOND};
-use quorate_knowledge::compat::interned;
+use quorate_knowledge::interned;
 
 use crate::live::Event;
 

@@ -2,7 +2,6 @@
 
 use std::ops::Deref;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::{percent_as_option, sentence};
 use quorate_knowledge::databases::settings::{DatabaseSetting, Value};
@@ -215,7 +214,7 @@ impl ChoiceReport<'_> {
         let mut zones: Vec<(Nanos, &str)> = zones
             .filter_map(|(zone, seen)| Some((times(seen).quantile(0.5)?, zone.name.as_str())))
             .collect();
-        zones.stable_sort();
+        zones.sort_unstable();
         match zones[..] {
             [(least, near), .., (most, far)] if most - least > least / 10 => {
                 Some(format!("{} ({near}) to {} ({far})", show(least), show(most)))

@@ -1,6 +1,5 @@
 //! A comparison as CSV: a row for each configuration, and one for each zone of its clients.
 
-use quorate_harness::compat::release::{Release, before_0_2};
 use quorate_runs::campaigns::compare::verdict::{full_name, row_name};
 use quorate_runs::campaigns::compare::{
     Benchmark, ClientStats, LostWrites, Point, Row, stale_bound,
@@ -10,7 +9,6 @@ use quorate_runs::judge::Judgement;
 
 use super::ComparisonReport;
 use super::json::{bottleneck, verdict};
-use crate::report::earlier::json::comparison_columns;
 
 /// The data of a row.
 struct Line<'a> {
@@ -115,24 +113,19 @@ const COLUMNS: &[(&str, Field)] = &[
 impl ComparisonReport<'_> {
     /// With a confidence interval beside each estimate. `cell` escapes each field.
     pub fn csv(&self, cell: fn(&str) -> String) -> String {
-        let cell = if before_0_2() { quorate_harness::support::escape::raw_csv_cell } else { cell };
         let names: Vec<&str> = COLUMNS.iter().map(|(name, _)| *name).collect();
-        let (headings, names): (Vec<&str>, Vec<&str>) =
-            comparison_columns(&names).into_iter().unzip();
-        let field_of = |name: &&str| Some(COLUMNS.iter().find(|(other, _)| other == name)?.1);
-        let columns: Vec<Field> = names.iter().filter_map(field_of).collect();
-        let has_zones = Release::asked() != Release::First;
-        let mut out = headings.join(",") + "\n";
+        let mut out = names.join(",") + "\n";
         for point in &self.results.points {
             let (row, lost) = (self.row(point), self.results.lost_writes.get(&point.row));
             let all = ("", &point.measured.all, point.predicted.as_ref().map(|model| &model.all));
-            let zones = row.zones.iter().zip(&point.measured.zones).filter(|_| has_zones);
+            let zones = row.zones.iter().zip(&point.measured.zones);
             let zones = zones.map(|(zone, seen)| {
                 (zone.name.as_str(), seen, point.predicted_in(row, &zone.name))
             });
             for (zone, seen, predicted) in std::iter::once(all).chain(zones) {
                 let line = Line { plan: self.plan, row, point, zone, seen, predicted, lost };
-                let fields: Vec<String> = columns.iter().map(|field| cell(&field(&line))).collect();
+                let fields: Vec<String> =
+                    COLUMNS.iter().map(|(_, field)| cell(&field(&line))).collect();
                 out += &(fields.join(",") + "\n");
             }
         }

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use quorate_harness::protocol::Configuration;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording;
 use quorate_runs::campaigns::compare::ClientStats;
 use quorate_runs::campaigns::compare::verdict::Group;
@@ -84,7 +83,7 @@ impl ComparisonReport<'_> {
         [|config: &Configuration| config.r, |config: &Configuration| config.w].map(|size| {
             let mut sizes: Vec<u16> =
                 group.rows.iter().map(|row| size(&self.plan.rows[*row].workload.config)).collect();
-            sizes.stable_sort();
+            sizes.sort_unstable();
             sizes.dedup();
             sizes
         })

@@ -26,7 +26,7 @@ impl ComparisonReport<'_> {
             .iter()
             .flat_map(|scenario| (0..plan.rows.len()).map(|row| (*scenario, row)));
         json!({
-            "version": quorate_runs::campaigns::compare::verdict::FORMAT.version,
+            "version": quorate_stored::comparison::BASELINE.version,
             "quorate": env!("CARGO_PKG_VERSION"),
             "date": self.provenance.map(|it| &it.date),
             "command": self.provenance.map(|it| &it.command),
@@ -81,7 +81,7 @@ impl ComparisonReport<'_> {
             let predicted = point.predicted_in(row, &zone.name).map(seen);
             json!({ "zone": zone.name, "nodes": nodes, "seen": seen(zone_seen), "predicted": predicted })
         });
-        crate::report::earlier::json::cell(json!({
+        json!({
             "name": full_name(row),
             "configuration": configuration(row),
             "condition": point.scenario.name(),
@@ -112,7 +112,7 @@ impl ComparisonReport<'_> {
             "echo_ns_of_runs": measured.figures().echoes,
             "not_modelled": row.untimed,
             "on_pareto_front": point.is_best,
-        }))
+        })
     }
 }
 

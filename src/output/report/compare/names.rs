@@ -1,7 +1,6 @@
 //! What the rows of a comparison are called, and how it was measured, in words.
 
 use quorate_harness::protocol::Object;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
 use quorate_knowledge::databases::live::RealCluster;
 use quorate_runs::campaigns::compare::verdict::{database, row_name};
@@ -16,7 +15,7 @@ impl ComparisonReport<'_> {
     pub(super) fn condition(&self, scenario: Scenario) -> String {
         let victims = self.results.victims.iter().filter(|(other, _)| *other == scenario);
         let mut victims: Vec<&str> = victims.map(|(_, name)| name.as_str()).collect();
-        victims.stable_sort();
+        victims.sort_unstable();
         victims.dedup();
         let victim = if victims.is_empty() { "one node".to_owned() } else { victims.join(" or ") };
         let about = scenario.about(self.plan.is_real().then_some(&victim));
@@ -34,7 +33,7 @@ impl ComparisonReport<'_> {
         let Some(row) = self.plan.rows.first() else { return Vec::new() };
         let mut facts = vec![("cluster", self.cluster(row))];
         let mut placements: Vec<String> = self.plan.rows.iter().filter_map(placement).collect();
-        placements.stable_sort();
+        placements.sort();
         placements.dedup();
         facts.extend(placements.into_iter().map(|placement| ("nodes", placement)));
         facts.extend(
@@ -160,12 +159,10 @@ impl ComparisonReport<'_> {
                 format!(" of {} with {}", show_duration(time), concurrency(self.row(point), point))
             });
         let end = if self.results.is_cut_short { "; ended early" } else { "" };
-        let timing = if self.plan.is_paced {
-            "latencies from the invocation"
-        } else {
-            "open loop, latencies from the intended start"
-        };
-        format!("{rounds}{}; {timing}{end}", length.unwrap_or_default())
+        format!(
+            "{rounds}{}; open loop, latencies from the intended start{end}",
+            length.unwrap_or_default()
+        )
     }
 
     /// The guarantee of a configuration and the checker's verdict, for its points under one condition.
@@ -243,7 +240,7 @@ pub(super) fn troubles(row: &Row, point: &Point) -> Vec<String> {
     let all: u64 = measured.errors.values().sum();
     let mut errors: Vec<(&str, u64)> =
         measured.errors.iter().map(|(name, count)| (*name, *count)).collect();
-    errors.stable_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let errors: Vec<String> = match errors[..] {
         // The table has their share, and no other error needs a name.
         [("timeout", _)] => Vec::new(),

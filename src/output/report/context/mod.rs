@@ -7,7 +7,7 @@ mod select;
 #[cfg(test)]
 mod tests;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::ops::RangeInclusive;
@@ -16,8 +16,6 @@ use std::path::Path;
 use maud::Markup;
 use quorate_checker::{Certificate, KeyProof, Outcome};
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_nodes::live::{
@@ -245,7 +243,7 @@ impl Context {
             .faults
             .iter()
             .filter(|(text, from, to)| *from <= op.to && op.from <= to.saturating_add(lag(text)));
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         let texts: Vec<&str> =
             active.map(|(text, ..)| text.as_str()).filter(|text| seen.insert(*text)).collect();
         (!texts.is_empty()).then(|| texts.join(", "))
@@ -341,7 +339,7 @@ fn links(dir: &Path, base: &Path) -> Vec<(String, String)> {
     let logs = fs::read_dir(dir.join(LOGS)).into_iter().flatten().flatten();
     let mut names: Vec<String> =
         logs.map(|log| format!("{LOGS}/{}", log.file_name().to_string_lossy())).collect();
-    names.stable_sort();
+    names.sort();
     let others = [MERGED_LOG, MESSAGE_LOG, "history.jsonl", "workload.toml"]
         .into_iter()
         .filter(|name| dir.join(name).is_file());

@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::world::WorldKind;
 use quorate_nodes::live::MERGED_LOG;
 use quorate_runs::store::RunDir;
@@ -33,7 +32,7 @@ pub(super) fn of_directory(dir: &Path, names: &[String]) -> Option<String> {
 
 fn with_names(text: &str, names: &[String]) -> String {
     let mut names = names.to_vec();
-    names.stable_sort();
+    names.sort();
     if names.is_empty() { text.to_owned() } else { fit(&format!("{text}: {}", names.join(", "))) }
 }
 

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::counted;
 use quorate_nodes::live::{LEADER, MERGED_LOG, NEMESIS};
@@ -81,7 +80,7 @@ impl Context {
             rows.push((op.from, CLIENT, format!("{} is sent to {}", labelled(place, op), op.node)));
             rows.push((op.to, CLIENT, format!("{} {end}", labelled(place, op))));
         }
-        rows.stable_sort_by_key(|(at, ..)| *at);
+        rows.sort_by_key(|(at, ..)| *at);
         let class = |source: &str| match source {
             CLIENT => Some("of-client"),
             NEMESIS | LEADER => Some("of-quorate"),

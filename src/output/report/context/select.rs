@@ -7,7 +7,6 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::hash::BuildHasher as _;
 use std::ops::RangeInclusive;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::text::without_numbers;
 use quorate_harness::support::time::Nanos;
 use quorate_nodes::live::{Fate, LEADER, LoggedMessage, NEMESIS};
@@ -169,7 +168,7 @@ impl<'c> Selection<'c> {
         lines.extend(
             [self.last, self.with_values, self.rare, self.own].into_iter().flat_map(Best::lines),
         );
-        drawn.stable_sort_by_key(|(_, message)| message.sent);
+        drawn.sort_by_key(|(_, message)| message.sent);
         Selected { lines: lines.into_iter().collect(), drawn, total: self.total }
     }
 }

@@ -2,7 +2,7 @@
 
 use quorate_knowledge::cluster::Unknown;
 use quorate_knowledge::explain::{Answer, Change, Group, Within};
-use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure};
+use quorate_knowledge::topology::{BlockingSets, Domain, RegionClients, Service, ZoneFailure};
 use serde_json::{Map, Value, json};
 
 use super::Explained;
@@ -20,7 +20,7 @@ fn sets(sets: &BlockingSets) -> Value {
     Domain::ALL.into_iter().map(set).collect::<Map<_, _>>().into()
 }
 
-fn clients(clients: &Clients) -> Value {
+fn clients(clients: &RegionClients) -> Value {
     json!({
         "region": Some(&clients.region).filter(|region| !region.is_empty()),
         "now": service(clients.now),

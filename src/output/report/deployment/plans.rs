@@ -1,8 +1,8 @@
 //! The steps of a rolling restart, and those of a change.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::explain::{Action, Answer, Change, Restart, Step};
 use quorate_runs::answer::{Content, Facts, Rank};
 
@@ -15,7 +15,7 @@ const STEPS_AT_EACH_END: usize = 4;
 
 /// Each step with its number, and its command. How to do something is only said the first time.
 fn numbered(plan: &[Step]) -> Vec<(String, Option<String>)> {
-    let mut said = SortedSet::new();
+    let mut said = BTreeSet::new();
     let line = |(step, number): (&Step, usize)| {
         let how = step.how.clone().filter(|how| said.insert(how.clone()));
         let hosts = (!step.run_on.is_empty()).then(|| format!("On {}:", step.run_on.join(", ")));
@@ -45,7 +45,7 @@ fn add_steps(facts: &mut Facts, label: &str, lines: &[(String, Option<String>)],
             facts.code(Rank::Decides, label, &format!("   {command}"));
         }
     }
-    let mut seen = SortedSet::new();
+    let mut seen = BTreeSet::new();
     for page in plan.iter().flat_map(|step| &step.pages).filter(|page| seen.insert(**page)) {
         facts.add(
             Rank::Decides,

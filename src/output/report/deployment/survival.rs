@@ -3,7 +3,7 @@
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::explain::{Answer, Requirement, Requirements, operations};
-use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Service, Tolerance};
+use quorate_knowledge::topology::{BlockingSets, Domain, RegionClients, Service, Tolerance};
 use quorate_runs::answer::{Facts, Rank};
 
 use super::Explained;
@@ -73,7 +73,7 @@ impl Explained<'_> {
             ["", "reads", "writes", "fewest failures that stop them"].map(str::to_owned).to_vec(),
         ];
         for clients in &tolerance.clients {
-            let Clients { region, reads, writes, .. } = clients;
+            let RegionClients { region, reads, writes, .. } = clients;
             let name = |name: &str| {
                 if region.is_empty() { name.to_owned() } else { format!("{region}: {name}") }
             };

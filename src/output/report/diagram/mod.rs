@@ -2,13 +2,14 @@
 
 mod boxes;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::view;
 use maud::{Markup, html};
 use quorate_harness::support::escape;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::explain::{Diagram, Group, Ruled};
-use quorate_knowledge::topology::{BlockingSets, Clients, Domain, Rules, some_of};
+use quorate_knowledge::topology::{BlockingSets, Domain, RegionClients, Rules, some_of};
 use quorate_runs::answer::Answer;
 use serde_json::{Value, json};
 
@@ -55,7 +56,7 @@ impl Drawn<'_> {
     fn losses(&self) -> [Loss; 3] {
         let (topology, clients) =
             (&self.explained.deployment.topology, &self.worst().answer.tolerance.clients);
-        let loss = |letter, effect, of: fn(&Clients) -> &BlockingSets| {
+        let loss = |letter, effect, of: fn(&RegionClients) -> &BlockingSets| {
             let smallest = |domain| {
                 clients.iter().filter_map(|it| of(it).smallest(domain)).min_by_key(|set| set.len())
             };
@@ -137,10 +138,10 @@ impl Drawn<'_> {
             json!([reads.to_json(), writes.to_json(), holders.to_json()]).to_string()
         };
         // Thousands of topics have only a few kinds of rules.
-        let mut kinds = SortedMap::<String, Vec<&str>>::new();
+        let mut kinds = BTreeMap::<String, Vec<&str>>::new();
         for Ruled { name, rules: all, is_only_needed } in datasets {
             let of_region = |(region, all): &(String, Vec<Rules>)| {
-                let distinct: SortedSet<String> = all.iter().map(rules).collect();
+                let distinct: BTreeSet<String> = all.iter().map(rules).collect();
                 json!({ "region": region, "rules": distinct })
             };
             let clients: Vec<Value> = all.by_clients.iter().map(of_region).collect();

@@ -171,7 +171,7 @@ pub fn policy() -> String {
 
 /// The policy of a report that this or an earlier release wrote; `None` for any other page.
 pub(crate) fn policy_of(page: &str) -> Option<String> {
-    let earlier = quorate_knowledge::compat::run::REPORT_FINGERPRINTS.map(policy_for);
+    let earlier = quorate_stored::run::REPORT_FINGERPRINTS.map(policy_for);
     std::iter::once(policy()).chain(earlier).find(|policy| page.contains(policy))
 }
 

@@ -1,9 +1,9 @@
 //! The answer of a campaign or a night.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use quorate_harness::protocol::{Configuration, Setting};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::wording::{counted, sentence, some_of};
 use quorate_knowledge::workloads::{Caveats, File};
 use quorate_runs::answer::{Answer, Content, FOUND, Facts, NOT_TESTED, Rank};
@@ -103,7 +103,7 @@ impl NightReport<'_> {
             .collect();
         let mut merged = Caveats::default();
         for (place, list) in merged.lists_mut().into_iter().enumerate() {
-            let (mut texts, mut owners) = (Vec::new(), SortedMap::<String, Vec<&String>>::new());
+            let (mut texts, mut owners) = (Vec::new(), BTreeMap::<String, Vec<&String>>::new());
             for (name, own) in &mut all {
                 for text in own.lists_mut()[place].iter().map(|text| fit_lines(text)) {
                     texts.extend((!owners.contains_key(&text)).then(|| text.clone()));
@@ -182,8 +182,7 @@ impl NightReport<'_> {
     fn counterexample(&self, finding: &Finding) -> Facts {
         let mut facts = Facts::default();
         let Some(saved) = self.saved.get(&finding.id) else { return facts };
-        let workload =
-            File::parse(Path::new(""), &saved.workload).and_then(|file| file.to_simulated_spec());
+        let workload = File::parse(Path::new(""), &saved.workload).and_then(|file| file.resolve());
         let script = workload.ok().filter(|workload| workload.script.is_some());
         let Story { account, cause } = script.as_ref().and_then(script_story).unwrap_or_default();
         // A script may show several anomalies, of which the story only tells the first.

@@ -1,7 +1,8 @@
 //! The trend as one picture: a column for each night, and a row for each measure and finding.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_runs::campaigns::nightly::{Change, Night, OfWorkload, Status};
 use quorate_runs::campaigns::torture::{Metric, grouped};
 use quorate_runs::support::fit::fit;
@@ -224,7 +225,7 @@ pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
     let (width, every) = (columns.width, DATE.div_ceil(columns.width));
     let (of_workloads, top) = workload_rows(&columns, 2 * ROW + 4);
     let findings = top + 2 * BARS + ROW / 2;
-    let anomalies: SortedSet<String> =
+    let anomalies: BTreeSet<String> =
         nights.iter().flat_map(|night| night.allowed.keys().cloned()).collect();
     let anomalies = anomalies.iter().take(FINDINGS_MAX).map(|id| (id.as_str(), false));
     let (right, mut height, mut rows) =

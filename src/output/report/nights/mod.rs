@@ -6,10 +6,9 @@ mod chart;
 mod page;
 mod regressions;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::toml_text::TomlText as _;
 use quorate_harness::support::{escape, wording};
 use quorate_runs::campaigns::nightly::{Finding, Night, OfWorkload, Saved, Status};
@@ -27,7 +26,7 @@ const NOT_SEEN_MAX: usize = 10;
 /// A night, with what reproduces its findings.
 pub struct NightReport<'a> {
     pub night: &'a Night,
-    pub saved: &'a SortedMap<String, Saved>,
+    pub saved: &'a BTreeMap<String, Saved>,
     /// The folder in which they are saved.
     pub folder: &'a Path,
 }
@@ -146,7 +145,7 @@ impl NightReport<'_> {
     fn listed(&self) -> Vec<&Finding> {
         let mut unseen: Vec<&Finding> =
             self.night.findings.iter().filter(|finding| !finding.status.is_seen()).collect();
-        unseen.stable_sort_by_key(|finding| {
+        unseen.sort_by_key(|finding| {
             std::cmp::Reverse((finding.reason.is_some(), &finding.last_seen))
         });
         self.night.seen().chain(unseen.into_iter().take(NOT_SEEN_MAX)).collect()

@@ -1,12 +1,11 @@
 //! Campaigns as a self-contained page without scripts: the latest night, the trend, and each counterexample.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::report::html::labelled;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use maud::{Markup, html};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_knowledge::workloads::File;
 use quorate_runs::answer::Content;
@@ -133,7 +132,7 @@ fn source(nights: &[Night]) -> String {
         ([], _) => "All runs were simulated.".to_owned(),
         (_, []) => "All runs were on real nodes.".to_owned(),
         _ => {
-            let names: SortedSet<&str> = real.iter().map(|it| it.name.as_str()).collect();
+            let names: BTreeSet<&str> = real.iter().map(|it| it.name.as_str()).collect();
             let names = fit_line(&Vec::from_iter(names).join(", "));
             format!(
                 "These workloads ran on real nodes: {names}. The other workloads were simulated."
@@ -271,9 +270,8 @@ fn without_times(counterexample: &str) -> String {
 /// The counterexample of a finding, and how to reproduce it.
 fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> Markup {
     let picture = |saved: &Saved| {
-        let workload = File::parse(Path::new(""), &saved.workload)
-            .and_then(|file| file.to_simulated_spec())
-            .ok()?;
+        let workload =
+            File::parse(Path::new(""), &saved.workload).and_then(|file| file.resolve()).ok()?;
         Some(BASE64_STANDARD.encode(script_picture(&workload)?))
     };
     html! {
@@ -304,7 +302,8 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::support::sorted::SortedMap;
+    use std::collections::BTreeMap;
+
     use serde_json::json;
 
     use super::*;
@@ -329,7 +328,7 @@ mod tests {
     #[test]
     fn an_allowed_anomaly_marks_its_night() {
         let mut trend =
-            Trend { nights: vec![night(1, None), night(2, None)], saved: SortedMap::new() };
+            Trend { nights: vec![night(1, None), night(2, None)], saved: BTreeMap::new() };
         trend.nights[0].allowed.insert("w.stale-read".to_owned(), 3);
         let page = trend_page(&trend, &|_| None);
         assert_eq!(page.matches("<path class=\"allowed\"").count(), 1, "{page}");

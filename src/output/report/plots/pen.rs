@@ -1,7 +1,6 @@
 //! The colour and the width of each series, in files and in the page.
 
 use quorate_checker::Outcome;
-use quorate_harness::support::sort::StableSort as _;
 
 use super::{Plot, Series};
 use crate::report::chart::{Colour, places};
@@ -29,7 +28,7 @@ impl Plot {
     /// The pen of each series.
     pub(super) fn pens(&self) -> Vec<Pen> {
         let mut functions: Vec<&str> = self.series.iter().filter_map(Series::function).collect();
-        functions.stable_sort();
+        functions.sort_unstable();
         functions.dedup();
         let shades = places(&functions, &["read", "write"], NESTED.len());
         let pen = |(place, series): (usize, &Series)| {

@@ -2,7 +2,6 @@
 
 use maud::html;
 use quorate_harness::support::escape;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_harness::support::wording::percent;
 use quorate_runs::trace::Trace;
@@ -97,7 +96,7 @@ impl Plot {
                 .collect()
         };
         let mut all: Vec<_> = self.series.iter().zip(pens).collect();
-        all.stable_sort_by(|(_, one), (_, other)| other.width.total_cmp(&one.width));
+        all.sort_by(|(_, one), (_, other)| other.width.total_cmp(&one.width));
         for (series, Pen { colour, width }) in all {
             if series.is_line {
                 let pieces = series.points.split(|(_, value)| value.is_none());

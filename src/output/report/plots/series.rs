@@ -1,8 +1,9 @@
 //! The data of the plots.
 
+use std::collections::BTreeMap;
+
 use quorate_checker::Outcome;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::SECOND;
 use quorate_runs::judge::quantile;
 use quorate_runs::trace::{Operation, Trace};
@@ -85,8 +86,8 @@ impl Buckets {
 /// Latencies of completed operations: a sample for each outcome, and for each function and outcome the median and, for
 /// ok, the 99th percentile.
 pub(super) fn latencies(trace: &Trace, buckets: &Buckets) -> (Vec<Series>, Vec<Series>) {
-    let mut by_outcome: SortedMap<usize, Vec<&Operation>> = SortedMap::new();
-    let mut by_kind: SortedMap<(u32, usize), Vec<Vec<i64>>> = SortedMap::new();
+    let mut by_outcome: BTreeMap<usize, Vec<&Operation>> = BTreeMap::new();
+    let mut by_kind: BTreeMap<(u32, usize), Vec<Vec<i64>>> = BTreeMap::new();
     for operation in &trace.operations {
         let Some(latency) = latency(operation) else { continue };
         let outcome =
@@ -129,7 +130,7 @@ fn sampled(trace: &Trace, outcome: Outcome, all: &[&Operation]) -> Vec<Series> {
     let mut rng = Seed(0).fork("latencies");
     let mut drawn = index::sample(&mut rng, all.len(), all.len().min(POINTS_MAX)).into_vec();
     drawn.sort_unstable();
-    let mut by_name: SortedMap<String, Vec<(i64, Option<f64>)>> = SortedMap::new();
+    let mut by_name: BTreeMap<String, Vec<(i64, Option<f64>)>> = BTreeMap::new();
     for operation in drawn.into_iter().map(|number| all[number]) {
         let name = match outcome {
             Outcome::Ok => outcome.name().to_owned(),

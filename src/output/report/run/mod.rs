@@ -4,20 +4,22 @@ mod evidence;
 mod servers;
 mod stored;
 
+use std::collections::BTreeSet;
+
 use quorate_checker::{Conclusion, Gap, Verdict};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::{counted, plural, sentence};
 use quorate_harness::uses::{Bearing, Method};
 use quorate_harness::world::{Traffic, WorldKind};
 use quorate_knowledge::explain::Requirements;
 use quorate_knowledge::workloads::{
-    Caveats, DurabilityPromise, Expectation, NamedAnomaly, RunSpec, Symptom,
+    Caveats, DurabilityPromise, Expectation, NamedAnomaly, Symptom, Workload,
 };
 use quorate_runs::answer::{ASSUMES, Answer, FOUND, Facts, NOT_TESTED, Rank};
+use quorate_runs::evidence::StoreEvidence;
 use quorate_runs::judge::gate::Marks;
 use quorate_runs::judge::{DurabilityResult, Grounds, Judged, Judgement, Mark};
 use quorate_runs::run::Recovery;
@@ -56,12 +58,13 @@ const NO_BUG: &str = "The settings allow this, so it is no bug of the store.";
 /// All that is known of a run that was checked.
 #[derive(Debug, Clone, Copy)]
 pub struct RunReport<'a> {
-    pub workload: &'a RunSpec,
+    pub workload: &'a Workload,
     pub seed: Seed,
     pub world: Option<WorldKind>,
     pub duration: Nanos,
     pub traffic: Traffic,
     pub timing: &'a Timing,
+    pub evidence: &'a StoreEvidence,
     pub result: &'a Judged,
     pub caveats: &'a Caveats,
     pub grounds: Option<&'a Grounds>,
@@ -74,12 +77,13 @@ pub struct RunReport<'a> {
 
 /// The result of a run, headline first.
 pub fn judged(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     duration: Nanos,
     traffic: Traffic,
     result: &Judged,
 ) -> String {
+    let evidence = &StoreEvidence::default();
     let (timing, contexts) = (&Timing::default(), &Contexts::default());
     let report = RunReport {
         workload,
@@ -88,8 +92,9 @@ pub fn judged(
         duration,
         traffic,
         timing,
+        evidence,
         result,
-        caveats: &caveats_of_run(workload, timing, result, None),
+        caveats: &caveats_of_run(workload, timing, evidence, result, None),
         grounds: None,
         required: None,
         story: None,
@@ -99,7 +104,7 @@ pub fn judged(
 }
 
 /// The cluster of a workload in its user's words, such as "simulated atomic store, N = 3, R = 2, W = 2".
-pub fn cluster(workload: &RunSpec, is_simulated: bool, version: Option<&str>) -> String {
+pub fn cluster(workload: &Workload, is_simulated: bool, version: Option<&str>) -> String {
     let place = if is_simulated { "simulated " } else { "" };
     let own = match (workload.plain_store(), workload.real(), &workload.database) {
         (Some(store), ..) => format!("{place}{store}"),
@@ -339,7 +344,7 @@ fn kinds(result: &Judged) -> String {
     let named = |violation: &quorate_runs::judge::Violation| {
         result.symptoms.anomaly_on(&violation.key, violation.anomaly)
     };
-    let all: SortedSet<NamedAnomaly> = result.violations.iter().map(named).collect();
+    let all: BTreeSet<NamedAnomaly> = result.violations.iter().map(named).collect();
     let names = NamedAnomaly::names(all.iter().copied()).join(", ");
     if names.is_empty() { names } else { format!(" ({names})") }
 }
@@ -401,7 +406,7 @@ fn recovered(recovery: &Recovery) -> String {
 }
 
 /// How many acknowledged writes were lost; `None` if none was, and the verdict says that already.
-fn lost_writes(workload: &RunSpec, result: &Judged, found: DurabilityResult) -> Option<String> {
+fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) -> Option<String> {
     let promise = match found.promise {
         DurabilityPromise::Guaranteed => "; durability is guaranteed",
         DurabilityPromise::NotGuaranteed => "; this configuration does not guarantee durability",

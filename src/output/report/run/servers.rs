@@ -4,7 +4,7 @@ use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::counted;
 use quorate_harness::world::Failovers;
 use quorate_runs::answer::{Facts, Rank};
-use quorate_runs::timing::ReplicaComparison;
+use quorate_runs::evidence::ReplicaComparison;
 use quorate_runs::verdict::Tested;
 
 use super::RunReport;
@@ -13,7 +13,7 @@ use crate::report::{downtime, tested};
 impl RunReport<'_> {
     pub(super) fn servers(&self, facts: &mut Facts) {
         let (workload, service) = (self.workload, &self.timing.service);
-        let (store, names) = (&service.store, &workload.node_names);
+        let (store, names) = (self.evidence, &workload.node_names);
         let qualifies = Rank::Weakens.only_if(!self.is_violated());
         if let Some(missing) = store.missing_writes {
             let text =

@@ -8,7 +8,7 @@ use quorate_harness::protocol::Key;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_harness::trace::{Recording, SpaceTime};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_runs::judge::{Judged, judge};
 use quorate_runs::run::simulate_recording;
 use quorate_runs::story::{Story, tell};
@@ -45,7 +45,7 @@ struct Cited {
 /// # Panics
 /// If the workload has an impossible script.
 pub fn behind(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     result: &VerdictFile,
     certificate: &Certificate,
@@ -85,7 +85,7 @@ pub fn behind(
 
 /// The story of the first counterexample of a simulated run, which is replayed for it.
 pub fn first_story(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     result: &Judged,
     trace: &Trace,
@@ -96,7 +96,7 @@ pub fn first_story(
 }
 
 /// The story of the first counterexample of a workload with a script.
-pub(in crate::report) fn script_story(workload: &RunSpec) -> Option<Story> {
+pub(in crate::report) fn script_story(workload: &Workload) -> Option<Story> {
     workload.script.as_ref()?;
     let (run, _) = simulate_recording(workload, Seed(0), &mut |_| true).ok()?;
     let Judged { certificate, violations, .. } = judge(workload, run, Budget::GENEROUS, || {});
@@ -109,7 +109,7 @@ pub(in crate::report) fn script_story(workload: &RunSpec) -> Option<Story> {
 ///
 /// # Panics
 /// If the script is impossible.
-pub fn script_picture(workload: &RunSpec) -> Option<String> {
+pub fn script_picture(workload: &Workload) -> Option<String> {
     workload.script.as_ref()?;
     let recorded = simulate_recording(workload, Seed(0), &mut |_| true);
     let (run, recording) = recorded.expect("nothing is written, and the script was resolved");
@@ -132,7 +132,7 @@ pub fn script_picture(workload: &RunSpec) -> Option<String> {
 
 /// The space-time data of a recording, and the index of each operation in it.
 fn draw(
-    workload: &RunSpec,
+    workload: &Workload,
     recording: &Recording,
     keys: &[Key],
 ) -> Option<(SpaceTime, BTreeMap<Id, usize>)> {

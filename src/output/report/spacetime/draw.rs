@@ -4,7 +4,6 @@ use maud::{Markup, html};
 use quorate_checker::{EventKind, Outcome};
 use quorate_harness::client::{Action, classify};
 use quorate_harness::protocol::{NodeId, Value};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 use quorate_runs::support::fit::{fit, fit_line};
@@ -71,7 +70,7 @@ fn picture(scene: &Scene<'_>, size: Xy, content: Markup) -> Picture {
 /// All values that replicas hold, in the order of their appearance.
 fn values(scene: &Scene<'_>) -> Vec<Value> {
     let mut bands: Vec<&Band> = scene.bands.iter().collect();
-    bands.stable_sort_by_key(|band| (band.from, band.node));
+    bands.sort_by_key(|band| (band.from, band.node));
     let mut values = Vec::new();
     for band in bands {
         if !values.contains(&band.value) {

@@ -8,7 +8,7 @@ use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::protocol::NodeId;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::{Ending, LossReason, MessageSpan, OperationSpan};
-use quorate_knowledge::compat::interned;
+use quorate_knowledge::interned;
 use quorate_nodes::live::{Fate, LoggedMessage};
 use quorate_runs::support::fit::fit;
 

@@ -64,6 +64,7 @@ fn told(asked: &OperationSpan) -> String {
         Action::Transact(_)
         | Action::Generate
         | Action::Echo(_)
+        | Action::Own { .. }
         | Action::Lock(_)
         | Action::Call(_) => asked.operation.action.name().to_owned(),
     };

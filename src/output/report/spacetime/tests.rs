@@ -1,7 +1,7 @@
 use std::path::Path;
 
 use proptest::prelude::*;
-use quorate_knowledge::workloads::{File, RunSpec};
+use quorate_knowledge::workloads::{File, Workload};
 
 use super::script_picture;
 use crate::report::chart::tests::{hostile_names, seeded, texts};
@@ -26,8 +26,8 @@ r = 1
 w = 1
 "#;
 
-fn workload(text: &str) -> RunSpec {
-    File::parse(Path::new("stale.toml"), text).unwrap().to_simulated_spec().unwrap()
+fn workload(text: &str) -> Workload {
+    File::parse(Path::new("stale.toml"), text).unwrap().resolve().unwrap()
 }
 
 /// The titles of all parts.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
 use quorate_harness::support::statistics::{Estimate, trials_for_99_percent};
-use quorate_knowledge::compat::interned;
-use quorate_knowledge::workloads::{RunSpec, Target};
+use quorate_knowledge::interned;
+use quorate_knowledge::workloads::{Target, Workload};
 
 use super::DetectionRate;
 use crate::campaigns::torture::live::NODE_FAILURE;
@@ -15,7 +15,7 @@ use crate::campaigns::torture::{Row, UNAVAILABLE, wants_violation};
 #[derive(Debug, Clone)]
 pub struct Subject {
     /// What runs.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// Index of the workload that it derives from.
     origin: usize,
     bug: Option<&'static str>,
@@ -25,13 +25,13 @@ pub struct Subject {
 ///
 /// # Errors
 /// If there is no known bug, or `bugs` do not apply to a workload.
-pub fn subjects(workloads: &[RunSpec], bugs: &[String]) -> Result<Vec<Subject>> {
+pub fn subjects(workloads: &[Workload], bugs: &[String]) -> Result<Vec<Subject>> {
     let mut all = Vec::new();
     for (origin, base) in workloads.iter().enumerate() {
         let known = wants_violation(base).then(|| interned::text(&base.name));
         all.push(Subject { workload: base.clone(), origin, bug: known });
         for bug in bugs {
-            let mut workload = RunSpec { name: format!("{}-{bug}", base.name), ..base.clone() };
+            let mut workload = Workload { name: format!("{}-{bug}", base.name), ..base.clone() };
             let (Target::Program(program), None) = (&mut workload.target, known) else {
                 bail!(
                     "--bugs does not apply to {}; expected a correct external program",
@@ -53,10 +53,7 @@ pub fn rates(subjects: &[Subject], rows: &[Row], runs: u64) -> Vec<DetectionRate
     let rate = |(place, Subject { workload, origin, bug }): (usize, &Subject)| {
         let rows: Vec<&Row> = rows.iter().filter(|row| row.workload == place).collect();
         let is_expected = |found: &String| {
-            found != NODE_FAILURE
-                && found != UNAVAILABLE
-                && (workload.expect.is_shown_by(found)
-                    || quorate_knowledge::workloads::earlier::was_shown_by(workload.expect, found))
+            found != NODE_FAILURE && found != UNAVAILABLE && workload.expect.is_shown_by(found)
         };
         let finds = |row: &&&Row| {
             if wants_violation(workload) {

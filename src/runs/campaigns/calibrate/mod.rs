@@ -10,7 +10,7 @@ use quorate_checker::Cancel;
 use quorate_harness::protocol::{Mutant, MutantClass};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::statistics::{Estimate, at_least_once, trials_for_99_percent};
-use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_knowledge::workloads::{Expectation, Workload};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +22,7 @@ pub use headline::{false_alarms, headline, survivors};
 #[derive(Debug, Clone)]
 pub struct CalibrationPlan {
     /// The workloads, without mutants.
-    pub workloads: Vec<RunSpec>,
+    pub workloads: Vec<Workload>,
     /// The mutants, tried where they apply.
     pub mutants: Vec<Mutant>,
     /// Runs of each workload with each mutant.
@@ -140,8 +140,8 @@ fn examine(
 }
 
 /// The workload with this mutant, expected to satisfy the guarantee of the unmodified protocol.
-pub(crate) fn mutated(workload: &RunSpec, mutant: Option<Mutant>) -> RunSpec {
-    let mut workload = RunSpec { expect: Expectation::Promise, ..workload.clone() };
+pub fn mutated(workload: &Workload, mutant: Option<Mutant>) -> Workload {
+    let mut workload = Workload { expect: Expectation::Promise, ..workload.clone() };
     workload.config.mutant = mutant;
     workload
 }
@@ -161,13 +161,11 @@ pub struct Power {
 
 impl Power {
     /// The current format version.
-    pub const VERSION: u32 = 1;
+    pub const VERSION: u32 = quorate_stored::campaign::CALIBRATION.version;
 
     /// Reads a calibration that any release saved.
     pub fn read(path: &std::path::Path) -> anyhow::Result<Self> {
-        let name = "a file of `quorate calibrate --save`";
-        quorate_harness::support::format::Format { name, version: Self::VERSION, earlier: &[] }
-            .read(path)
+        quorate_stored::campaign::CALIBRATION.read(path)
     }
 
     /// Collects the measurements, leaving out those without a mutant.

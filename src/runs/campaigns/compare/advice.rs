@@ -5,10 +5,8 @@ use std::sync::Arc;
 use quorate_checker::Anomaly;
 use quorate_harness::promise::{Condition, Survived, keeps_acknowledged};
 use quorate_harness::protocol::{Configuration, Object};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::wording::{counted, percent_in_table};
-use quorate_harness::updated;
 use quorate_knowledge::cluster::Deployment;
 use quorate_knowledge::guarantee::{
     Answer, Cause, Consistency, Failure, Guaranteed, Missed, Question, Requirement, Requirements,
@@ -264,10 +262,10 @@ impl Row {
     /// Adds what `explain` says about the settings of a real cluster, if it has a rule for them.
     #[must_use]
     pub fn explained_by_its_cluster(self) -> Self {
-        let question = updated!(Question {
+        let question = Question {
             clients_in: self.clients_in.as_ref().map(|zone| zone.name.clone()),
             ..Question::default()
-        });
+        };
         let config =
             self.workload.real().and_then(|real| real.terms_as_discovered(self.workload.config.n));
         let deployment = config.and_then(|config| {
@@ -463,7 +461,7 @@ impl Results {
             reasons.extend((within != Within::Yes).then_some((Missed::Staleness, why)));
             unknown.extend((within == Within::Unknown).then_some(Missed::Staleness));
         }
-        reasons.stable_sort_by_key(|(missed, _)| *missed);
+        reasons.sort_by_key(|(missed, _)| *missed);
         reasons.dedup_by_key(|(missed, _)| *missed);
         let missed: Vec<Missed> = reasons.iter().map(|(missed, _)| *missed).collect();
         let mix = row.workload.clients.registers.mix;

@@ -6,7 +6,7 @@ use quorate_checker::Cancel;
 use quorate_harness::simulator::{Detail, ServiceTimes, Simulation};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::world::{World, WorldError, WorldKind};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::RunPaths;
 
 use super::plan::Trial;
@@ -39,9 +39,6 @@ impl Backend {
         service: ServiceTimes,
         cancel: Cancel,
     ) -> Result<Option<Sample>, RunError> {
-        if plan.is_paced {
-            return super::paced::run(plan, trial, cancel);
-        }
         let (workload, load) = plan.load(trial);
         let n = workload.config.n;
         let run = |world: &mut dyn World| {
@@ -61,7 +58,7 @@ impl Backend {
     /// Calls `run` with a new cluster.
     pub(super) fn with_world<T>(
         &self,
-        workload: &RunSpec,
+        workload: &Workload,
         (seed, service): (Seed, ServiceTimes),
         cancel: Cancel,
         run: impl FnOnce(&mut dyn World) -> Result<T, RunError>,

@@ -1,27 +1,29 @@
 //! The conditions under which configurations are compared.
 
 use quorate_harness::latency::Latency;
-use quorate_harness::nemesis::{Change, Directions, Fault, FaultKind, FaultSchedule, Targets};
+use quorate_harness::nemesis::{Directions, Fault, FaultAction, FaultKind, FaultSchedule, Targets};
 use quorate_harness::protocol::NodeId;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 /// Slowdown of the links of the slow node.
 const SLOWNESS: u64 = 10;
 
-/// The faults during a run.
+/// The condition of the cluster during a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FaultScenario {
+pub enum Scenario {
     /// No faults.
     Healthy,
     /// One node is isolated 40 % of the time, each time a different one.
     Partitioned,
     /// All links of the last node are ten times slower.
     OneSlowNode,
+    /// The last one, since a real node may take minutes to return.
+    NodeDown,
 }
 
-impl FaultScenario {
-    /// All scenarios.
-    pub const ALL: [Self; 3] = [Self::Healthy, Self::Partitioned, Self::OneSlowNode];
+impl Scenario {
+    pub const ALL: [Self; 4] =
+        [Self::Healthy, Self::Partitioned, Self::OneSlowNode, Self::NodeDown];
 
     /// The name used on the command line and in reports.
     pub fn name(self) -> &'static str {
@@ -29,50 +31,8 @@ impl FaultScenario {
             Self::Healthy => "healthy",
             Self::Partitioned => "partitioned",
             Self::OneSlowNode => "one-slow-node",
+            Self::NodeDown => "node-down",
         }
-    }
-
-    /// A short description.
-    pub fn about(self) -> &'static str {
-        match self {
-            Self::Healthy => "no faults",
-            Self::Partitioned => "one node is isolated 40 % of the time",
-            Self::OneSlowNode => "the links of the last node are ten times slower",
-        }
-    }
-}
-
-/// The condition of the cluster during a run. [`FaultScenario`] has those that programs can choose.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Scenario {
-    Healthy,
-    Partitioned,
-    OneSlowNode,
-    /// The last one, since a real node may take minutes to return.
-    NodeDown,
-}
-
-impl From<FaultScenario> for Scenario {
-    fn from(scenario: FaultScenario) -> Self {
-        match scenario {
-            FaultScenario::Healthy => Self::Healthy,
-            FaultScenario::Partitioned => Self::Partitioned,
-            FaultScenario::OneSlowNode => Self::OneSlowNode,
-        }
-    }
-}
-
-impl Scenario {
-    pub const ALL: [Self; 4] =
-        [Self::Healthy, Self::Partitioned, Self::OneSlowNode, Self::NodeDown];
-
-    fn of_programs(self) -> Option<FaultScenario> {
-        FaultScenario::ALL.into_iter().find(|other| self == (*other).into())
-    }
-
-    /// The name used on the command line and in reports.
-    pub fn name(self) -> &'static str {
-        self.of_programs().map_or("node-down", FaultScenario::name)
     }
 
     /// A short description. On a real system, the fault lasts, and hits the node with this name.
@@ -88,7 +48,11 @@ impl Scenario {
                     node.unwrap_or("the last node")
                 )
             }
-            _ => self.of_programs().map_or("", FaultScenario::about).to_owned(),
+            (Self::Healthy, _) => "no faults".to_owned(),
+            (Self::Partitioned, None) => "one node is isolated 40 % of the time".to_owned(),
+            (Self::OneSlowNode, None) => {
+                "the links of the last node are ten times slower".to_owned()
+            }
         }
     }
 
@@ -98,12 +62,12 @@ impl Scenario {
         let links = others.flat_map(|other| [(other, node), (node, other)]).collect();
         let (kind, change) = match self {
             Self::Healthy => return None,
-            Self::Partitioned => (&FaultKind::PARTITION, Change::Cut(links)),
+            Self::Partitioned => (&FaultKind::PARTITION, FaultAction::Cut(links)),
             Self::OneSlowNode => {
-                (&FaultKind::SLOW_LINKS, Change::SlowLinks { links, factor: SLOWNESS as u32 })
+                (&FaultKind::SLOW_LINKS, FaultAction::SlowLinks { links, factor: SLOWNESS as u32 })
             }
             Self::NodeDown => {
-                (&FaultKind::CRASH, Change::Kill { nodes: vec![node], lose_unsynced: false })
+                (&FaultKind::CRASH, FaultAction::Kill { nodes: vec![node], lose_unsynced: false })
             }
         };
         Some(Fault {
@@ -116,8 +80,8 @@ impl Scenario {
     }
 
     /// The workload with the faults of this scenario instead of its own, as far as a workload can have them.
-    pub(crate) fn impose(self, workload: &RunSpec) -> RunSpec {
-        let mut workload = RunSpec { nemesis: Vec::new(), ..workload.clone() };
+    pub(crate) fn impose(self, workload: &Workload) -> Workload {
+        let mut workload = Workload { nemesis: Vec::new(), ..workload.clone() };
         match self {
             _ if workload.target.is_database() => {}
             Self::Healthy | Self::NodeDown => {}
@@ -137,7 +101,7 @@ impl Scenario {
     }
 }
 
-fn slow_down_last(workload: &mut RunSpec) {
+fn slow_down_last(workload: &mut Workload) {
     let last = workload.config.n - 1;
     let network = &mut workload.sim.network;
     let others = (0..last).flat_map(|other| [(other, last), (last, other)]);

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
 use quorate_checker::{Anomaly, Assessment, Tolerance};
-use quorate_harness::compat::release::Release;
 use quorate_harness::support::statistics::{Estimate, NORMAL_95, TimeHistogram, weighted_mean};
 use quorate_harness::support::time::Nanos;
 
@@ -68,14 +67,12 @@ impl Times {
         self.p99s.extend(&other.p99s);
     }
 
-    #[doc(hidden)]
     pub fn histogram(&self) -> &Histogram<u64> {
         self.histogram.as_hdr()
     }
 
     /// The median and the 99th percentile over all runs. Their intervals follow from how much the runs differ, since
     /// the operations of one run are not independent.
-    #[doc(hidden)]
     pub fn percentiles(&self) -> [Option<Estimate>; 2] {
         [(0.5, self.median()), (0.99, self.p99())].map(|(share, of_runs)| {
             let (value, half) = (self.quantile(share)? as f64, of_runs?.half_width());
@@ -101,7 +98,6 @@ impl Times {
     }
 
     /// The medians of its runs, and their 99th percentiles.
-    #[doc(hidden)]
     pub fn of_runs(&self) -> [&[f64]; 2] {
         [&self.medians, &self.p99s]
     }
@@ -180,7 +176,6 @@ pub struct ClientStats {
     judged: u64,
     old: OldReads,
     /// For each stale read, the time since the first write that it missed was acknowledged.
-    #[doc(hidden)]
     pub ages: Times,
 }
 
@@ -194,22 +189,17 @@ impl ClientStats {
     /// values are not distinct.
     pub fn stale(&self) -> Option<Estimate> {
         let mean = Estimate::mean(&self.stale)?;
-        if Release::asked() <= Release::Third {
-            return Some(mean);
-        }
         // Runs that agree, such as those without a stale read, do not make the share certain.
         let counted = Estimate::share(self.ages.count(), self.judged);
         Some(Estimate { high: mean.high.max(counted.high), ..mean })
     }
 
     /// The same without new-old inversions. This is what the manual calls stale.
-    #[doc(hidden)]
     pub fn stale_reads(&self) -> Option<Estimate> {
         (self.judged > 0).then(|| Estimate::share(self.old.stale, self.judged))
     }
 
     /// The fraction of reads that were not stale, but returned an older value than an earlier read.
-    #[doc(hidden)]
     pub fn inversions(&self) -> Option<Estimate> {
         (self.judged > 0).then(|| Estimate::share(self.old.inversions, self.judged))
     }
@@ -221,14 +211,12 @@ impl ClientStats {
     }
 
     /// The medians and 99th percentiles of reads, then of writes.
-    #[doc(hidden)]
     pub fn percentiles(&self) -> [Option<Estimate>; 4] {
         let ([a, b], [c, d]) = (self.reads.percentiles(), self.writes.percentiles());
         [a, b, c, d]
     }
 
     /// For each run, the share of operations that succeeded, and the share of reads that were stale.
-    #[doc(hidden)]
     pub fn of_runs(&self) -> [&[f64]; 2] {
         [&self.availability, &self.stale]
     }
@@ -313,12 +301,10 @@ pub struct Measurements {
     /// For each run in which operations piled up, why.
     bottlenecks: Vec<Bottleneck>,
     /// The number of operations that ended with each error.
-    #[doc(hidden)]
     pub errors: BTreeMap<&'static str, u64>,
     /// How this machine was just before each run.
     pub(super) machine: Vec<State>,
     /// Whether a run had to write new keys, since earlier ones had used up the preloaded keys.
-    #[doc(hidden)]
     pub lacked_preloaded_keys: bool,
     lags: Lags,
     client_cpu: Vec<Nanos>,
@@ -341,7 +327,6 @@ impl Measurements {
     }
 
     /// Why the load was not sustained, if that happened in at least half of the runs.
-    #[doc(hidden)]
     pub fn bottleneck(&self) -> Option<Bottleneck> {
         let count = |kind: &&Bottleneck| self.bottlenecks.iter().filter(|one| one == kind).count();
         let most = self.bottlenecks.iter().max_by_key(count).copied();
@@ -377,19 +362,16 @@ impl Measurements {
     }
 
     /// `None` unless registers with distinct values were both written and read.
-    #[doc(hidden)]
     pub fn visibility(&self) -> Option<Visibility> {
         self.lags.visibility()
     }
 
     /// The mean CPU time of a client program for each request; `None` with a built-in client.
-    #[doc(hidden)]
     pub fn client_cpu(&self) -> Option<Nanos> {
         self.client_cpu.iter().sum::<Nanos>().checked_div(self.client_cpu.len() as u64)
     }
 
     /// What a gate compares.
-    #[doc(hidden)]
     pub fn figures(&self) -> Figures {
         let (seen, runs) = (&self.all, self.runs().max(1) as u64);
         let errors = seen.availability.iter().map(|ok| 1.0 - ok).collect();
@@ -410,7 +392,7 @@ impl Measurements {
     }
 
     /// The fraction of stale reads; 1 if it cannot be determined.
-    pub(super) fn staleness(&self) -> f64 {
+    pub fn staleness(&self) -> f64 {
         self.all.stale().map_or(1.0, |stale| stale.value)
     }
 
@@ -468,8 +450,7 @@ impl Measurements {
         self.behind = self.behind.max(sample.behind);
         self.bottlenecks.extend(sample.bottleneck);
         for (error, count) in &sample.errors {
-            *self.errors.entry(quorate_knowledge::compat::interned::text(error)).or_default() +=
-                count;
+            *self.errors.entry(quorate_knowledge::interned::text(error)).or_default() += count;
         }
     }
 

@@ -40,13 +40,8 @@ impl Present {
     }
 }
 
-/// Every successful read of a register with what it missed; `None` if a value was written twice or by a
-/// compare-and-set, which makes staleness ambiguous.
-pub(super) fn missed(key: &KeyHistory) -> Option<Vec<(&Op, Missed)>> {
-    missed_each(key, |_, _| {})
-}
-
-/// The same, and calls `each` for every write that a read missed, with the time between them.
+/// Every successful read of a register with what it missed; `None` if a value was written twice or by a compare-and-set,
+/// which makes staleness ambiguous. Calls `each` for every write that a read missed, with the time between them.
 pub(super) fn missed_each(
     key: &KeyHistory,
     mut each: impl FnMut(&Op, Nanos),
@@ -107,6 +102,10 @@ mod tests {
             op
         };
         KeyHistory { key: None, ops: (0..).zip(ops).map(op).collect() }
+    }
+
+    fn missed(key: &KeyHistory) -> Option<Vec<(&Op, Missed)>> {
+        missed_each(key, |_, _| {})
     }
 
     fn versions(ops: &[(Function, u32, u32, u32)]) -> Vec<u32> {

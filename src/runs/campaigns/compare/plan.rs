@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use quorate_checker::Consistency;
-use quorate_harness::compat::release::Release;
 use quorate_harness::generator::{Arrivals, Pace, Shape};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::{Distances, NodeId, NodeSet, Object};
@@ -15,7 +14,7 @@ use quorate_knowledge::cluster::spec::Tuning;
 use quorate_knowledge::databases::live::Shards;
 use quorate_knowledge::databases::settings::Assumption;
 use quorate_knowledge::explain::Answer;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::{Backend, Demands, Gate, NodeModel, Preload, Rates, Scenario};
 use crate::campaigns::torture::Shard;
@@ -40,7 +39,7 @@ const OPS_MOST: [u64; 2] = [1_000_000, 100_000];
 #[derive(Debug, Clone)]
 pub struct Row {
     /// Its faults are replaced by those of the conditions.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// The zones of its nodes and their clients; empty if all nodes are in one place.
     pub zones: Vec<Zone>,
     /// The settings of a real system, in its own terms.
@@ -107,15 +106,13 @@ pub struct Benchmark {
     pub nodes: Option<NodeModel>,
     /// The threads of the clients of a real system; `None` for as many as the rate needs.
     pub threads: Option<usize>,
-    /// Whether it has the [method of releases before 0.2.0](super::paced).
-    pub is_paced: bool,
     pub demands: Demands,
     pub gate: Option<Gate>,
     /// Whether the results will be a baseline, which needs all rounds and the load of the machine.
     pub is_saved: bool,
     /// Whether each row gets a further run that counts its lost writes.
     pub counts_losses: bool,
-    /// Whether real nodes have the defaults of their vendor, and simulated ones pay what those pay. Releases up to 5447476 had neither.
+    /// Whether real nodes have the defaults of their vendor, and simulated ones pay what those pay. Only false against a baseline that was measured without them.
     pub has_vendor_defaults: bool,
     pub preload: Option<Preload>,
     /// Whether clients send each operation to a replica of its key.
@@ -141,7 +138,7 @@ pub(super) struct Trial<'b> {
 
 impl Row {
     /// A workload that has a rate keeps its clients.
-    pub fn new(workload: RunSpec, zones: Vec<Zone>) -> Self {
+    pub fn new(workload: Workload, zones: Vec<Zone>) -> Self {
         let connections = workload.clients.pace.map(|_| workload.clients.count);
         Self {
             workload,
@@ -211,12 +208,11 @@ impl Benchmark {
             service: ServiceTimes::default(),
             nodes: None,
             threads: None,
-            is_paced: false,
             demands: Demands::default(),
             gate: None,
             is_saved: false,
             counts_losses: false,
-            has_vendor_defaults: Release::asked() > Release::Fifth,
+            has_vendor_defaults: true,
             preload: None,
             is_token_aware: false,
             shard: Shard::WHOLE,
@@ -274,7 +270,7 @@ impl Benchmark {
 
     /// The rate of its workload, or else one that follows from its timeout and its links.
     pub fn usual_rate(&self, row: &Row) -> f64 {
-        let RunSpec { clients, sim, .. } = &row.workload;
+        let Workload { clients, sim, .. } = &row.workload;
         let interval = match clients.pace {
             Some(Pace::Fixed(interval) | Pace::Poisson(interval)) => interval,
             None if self.is_real() => return REAL_RATE,
@@ -306,7 +302,7 @@ impl Benchmark {
 
     /// The number of runs in a round, and the measured operations of each.
     pub fn runs(&self, row: &Row, rate: f64) -> (u64, u64) {
-        let RunSpec { clients, sim, .. } = &row.workload;
+        let Workload { clients, sim, .. } = &row.workload;
         let during = |time: Nanos| (rate * time as f64 / SECOND as f64).round() as u64;
         let ops = match self.length {
             Length::Operations => clients.ops,
@@ -329,7 +325,7 @@ impl Benchmark {
     }
 
     /// The workload and the load of a run, whose keys begin at 0.
-    pub(super) fn load(&self, trial: &Trial<'_>) -> (RunSpec, Load) {
+    pub(super) fn load(&self, trial: &Trial<'_>) -> (Workload, Load) {
         let Trial { row, scenario, rate, seed, .. } = *trial;
         let mut workload = scenario.impose(&row.workload);
         if self.has_vendor_defaults {
@@ -401,7 +397,7 @@ impl Benchmark {
 }
 
 /// Lets a simulated database ask the replicas and take the round trips that the real one does.
-fn add_cost(workload: &mut RunSpec) {
+fn add_cost(workload: &mut Workload) {
     let Some(cost) =
         workload.database.as_ref().and_then(|database| database.choice().system.behaviour.cost)
     else {

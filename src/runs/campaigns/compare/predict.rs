@@ -5,7 +5,7 @@ use quorate_checker::Cancel;
 use quorate_harness::latency::Latency;
 use quorate_harness::simulator::ServiceTimes;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use rayon::iter::{IntoParallelRefMutIterator, ParallelIterator};
 use serde::{Deserialize, Serialize};
 
@@ -49,7 +49,7 @@ impl NodeModel {
     }
 
     /// Removes the latencies from a simulated workload that these times include.
-    pub fn prepare(workload: &mut RunSpec) {
+    pub fn prepare(workload: &mut Workload) {
         workload.sim.network.latency = Latency::Constant(NEARBY);
         workload.sim.client_latency = Latency::Constant(0);
         workload.sim.sync_latency = Latency::Constant(0);

@@ -1,9 +1,9 @@
 //! The results of a benchmark.
 
+use std::collections::BTreeMap;
+
 use quorate_checker::Conclusion;
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 
 use super::{Benchmark, ClientStats, Measurements, NodeModel, Row, Scenario};
@@ -63,7 +63,7 @@ pub struct Results {
     /// The nodes with which the models have predicted.
     pub nodes: Option<NodeModel>,
     /// By row, if they were counted.
-    pub lost_writes: SortedMap<usize, LostWrites>,
+    pub lost_writes: BTreeMap<usize, LostWrites>,
     /// The first history that has violated a guarantee, with its row.
     pub violation: Option<(usize, Recorded)>,
     /// The share of this machine's cores that other programs used before or after a real benchmark, whichever is more.
@@ -186,7 +186,7 @@ impl Results {
         let place = |point: &Point| {
             (plan.scenarios.iter().position(|one| *one == point.scenario), point.row)
         };
-        self.points.stable_sort_by(|one, other| {
+        self.points.sort_by(|one, other| {
             place(one).cmp(&place(other)).then(one.rate.total_cmp(&other.rate))
         });
         self.mark_best(plan);

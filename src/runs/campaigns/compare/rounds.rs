@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use quorate_checker::Cancel;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::world::WorldError;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
@@ -95,7 +94,6 @@ impl Benchmark {
         // Gates and shards need the same rounds for all rows. The room of a cluster that already runs was checked for the planned ones.
         let is_fixed = self.gate.is_some()
             || self.is_saved
-            || self.is_paced
             || self.shard.count > 1
             || self.rates.are_several()
             || self.rows.iter().any(|row| row.workload.target.is_existing());
@@ -107,12 +105,7 @@ impl Benchmark {
         }
     }
 
-    pub(super) fn run_with(
-        &self,
-        cancel: Cancel,
-        watch: Watch<'_>,
-        undecided: Undecided<'_>,
-    ) -> Results {
+    pub fn run_with(&self, cancel: Cancel, watch: Watch<'_>, undecided: Undecided<'_>) -> Results {
         let real = match &self.backend {
             Backend::Processes { program, scratch } if self.is_real() => {
                 Some(BenchmarkCluster::new(self, program, scratch, cancel))
@@ -169,9 +162,6 @@ impl Rounds<'_, '_> {
                 points.append(&mut probes);
                 if points.is_empty() {
                     break;
-                }
-                if plan.is_paced {
-                    super::paced::set_rates(plan, &mut points, self.cancel)?;
                 }
                 let goes_on = self.measure(&mut points, std::mem::take(&mut warms_up));
                 self.results.points.append(&mut points);
@@ -232,7 +222,7 @@ impl Rounds<'_, '_> {
                     (0..points.len()).filter(|place| part < runs[*place]).collect();
                 // Rows that share a cluster follow each other, so that it starts once in a round.
                 if let Some(real) = &self.real {
-                    places.stable_sort_by_key(|place| real.first_sharing(points[*place].row));
+                    places.sort_by_key(|place| real.first_sharing(points[*place].row));
                 }
                 if round.is_multiple_of(2) {
                     places.reverse();

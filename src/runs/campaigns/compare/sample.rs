@@ -7,10 +7,9 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Assessment, Cancel, Function, Op, Outcome};
 use quorate_harness::generator::Arrivals;
 use quorate_harness::protocol::{NodeId, Object};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::time::{Nanos, SECOND};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use serde::{Deserialize, Serialize};
 
 use super::missed::{Missed, missed_each};
@@ -150,7 +149,7 @@ impl Sample {
     /// Measures and checks a run; `None` if it was cancelled.
     pub(super) fn of(
         trial: &Trial<'_>,
-        (workload, load): (&RunSpec, &Load),
+        (workload, load): (&Workload, &Load),
         run: Run,
         observed: &Observed,
         cancel: Cancel,
@@ -165,7 +164,7 @@ impl Sample {
         let zones =
             zones.map(|zone| Group::of(served, &reads, |node| zone.nodes.contains(node.into())));
         let is_behind = is_behind(trial.scenario, served, load);
-        let mut errors = SortedMap::new();
+        let mut errors = BTreeMap::new();
         for one in served {
             match one.ended {
                 Ended::Failed(error) => *errors.entry(error).or_default() += 1,
@@ -226,7 +225,7 @@ impl Sample {
 
 /// The measured reads whose staleness can be determined, the most writes that one of them has missed, and their lags.
 fn staleness(
-    workload: &RunSpec,
+    workload: &Workload,
     run: &Run,
     served: &[Served],
     window: &Range<Nanos>,

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use quorate_checker::Cancel;
 use quorate_harness::simulator::ServiceTimes;
-use quorate_harness::support::time::MILLISECOND;
+use quorate_harness::support::time::{MILLISECOND, SECOND};
 use quorate_knowledge::workloads::File;
 
 use super::*;
@@ -18,9 +19,8 @@ fn single_server(rates: Rates, ops: u64) -> (Benchmark, Results) {
         "[cluster]\nprotocol = \"lww\"\nnodes = 1\n\
          [clients]\nops = {ops}\nmix = {{ read = 1 }}\nlatency = \"constant 0ms\"\ntimeout = \"10s\"\nfinal_reads = false"
     );
-    let workload = File::parse(Path::new(""), &text)
-        .and_then(|file| file.to_simulated_spec())
-        .expect("it is valid");
+    let workload =
+        File::parse(Path::new(""), &text).and_then(|file| file.resolve()).expect("it is valid");
     let plan = Benchmark {
         rates,
         length: Length::Operations,

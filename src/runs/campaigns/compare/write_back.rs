@@ -25,7 +25,6 @@ impl Results {
                 && (database(row).is_none() || row.workload.plain_store().is_some())
         };
         if !plan.is_simulated()
-            || plan.is_paced
             || self.is_cut_short
             || plan.rows.len() < 2
             || !plan.rows.iter().all(writes_back)

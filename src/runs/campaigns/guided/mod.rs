@@ -13,7 +13,7 @@ use quorate_checker::{Budget, Cancel, Verdict};
 use quorate_harness::nemesis::FaultSchedule;
 use quorate_harness::simulator::{Detail, number};
 use quorate_harness::support::rng::{Rng, Seed};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use rand::RngExt as _;
 use rustc_hash::FxHashSet;
 
@@ -44,7 +44,7 @@ pub(super) enum Check {
 /// A run that failed.
 pub(super) struct Failure {
     /// Repeats the run with `seed`.
-    pub(super) workload: RunSpec,
+    pub(super) workload: Workload,
     pub(super) seed: Seed,
     pub(super) summary: Summary,
     pub(super) grounds: Grounds,
@@ -54,7 +54,7 @@ pub(super) struct Failure {
 
 /// A search for a run that violates the guarantee or the expectation of a workload. Its seed determines it.
 pub(super) struct GuidedSearch<'w> {
-    base: &'w RunSpec,
+    base: &'w Workload,
     faults: Vec<FaultSchedule>,
     check: Check,
     rng: Rng,
@@ -71,7 +71,7 @@ pub(super) struct GuidedSearch<'w> {
 impl<'w> GuidedSearch<'w> {
     /// Prepares a search with these faults, in the cluster of a workload without a script.
     pub(super) fn new(
-        base: &'w RunSpec,
+        base: &'w Workload,
         faults: Vec<FaultSchedule>,
         check: Check,
         seed: Seed,

@@ -10,7 +10,7 @@ use quorate_harness::promise::keeps_acknowledged;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::Rng;
 use quorate_harness::support::time::{Nanos, SECOND};
-use quorate_knowledge::workloads::{Expectation, RunSpec, Schedule};
+use quorate_knowledge::workloads::{Expectation, Schedule, Workload};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
@@ -87,11 +87,11 @@ const BURSTS: Profile = Profile {
 
 /// Draws a variant with some of `faults`, and the number of its steps before the first branch.
 pub(super) fn draw(
-    base: &RunSpec,
+    base: &Workload,
     faults: &[FaultSchedule],
     check: Check,
     rng: &mut Rng,
-) -> (RunSpec, u32) {
+) -> (Workload, u32) {
     let has_leader = keeps_acknowledged(&base.config).is_some();
     let profile =
         if has_leader { pick(&[&ELECTIONS, &ELECTIONS, &RETRIES, &BURSTS], rng) } else { &RACES };
@@ -120,7 +120,7 @@ pub(super) fn draw(
     (drawn, size * pick(profile.steps, rng))
 }
 
-fn draw_clients(workload: &mut RunSpec, profile: &Profile, check: Check, rng: &mut Rng) {
+fn draw_clients(workload: &mut Workload, profile: &Profile, check: Check, rng: &mut Rng) {
     // A check of linearizability finds every loss, without the final reads that a test of durability has.
     if check == Check::Streaming && workload.expect == Expectation::DURABLE {
         workload.expect = Expectation::Promise;
@@ -193,8 +193,7 @@ mod tests {
     #[test]
     fn variants_can_be_saved_and_read() {
         let read = |text: &str| {
-            let file =
-                File::parse(Path::new("w.toml"), text).and_then(|file| file.to_simulated_spec());
+            let file = File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve());
             file.unwrap_or_else(|error| panic!("{error}\n{text}"))
         };
         for text in [

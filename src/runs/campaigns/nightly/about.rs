@@ -1,14 +1,13 @@
 //! When a campaign ran, and what it tested: `about.json` in its store.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
-use quorate_harness::support::format::Format;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::workloads::Caveats;
+use quorate_stored::night::ABOUT as FORMAT;
 use serde::{Deserialize, Serialize};
 
 use super::{Archive, Night, OfWorkload, Profile, or_damage, unless_damaged, write_json};
@@ -17,11 +16,6 @@ use crate::store::{date, now};
 use crate::support::version;
 
 const FILE: &str = "about.json";
-const FORMAT: Format = Format {
-    name: "the origin of a campaign",
-    version: 4,
-    earlier: crate::campaigns::earlier::EARLIER_ORIGINS,
-};
 
 /// The origin of a campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -39,10 +33,10 @@ pub struct About {
     pub(super) stores: BTreeSet<String>,
     /// By workload. A stored workload does not say which database it simulates, or what its cluster has reported.
     #[serde(default)]
-    pub caveats: SortedMap<String, Caveats>,
+    pub caveats: BTreeMap<String, Caveats>,
     /// By workload, for the same reason. A summary has each profile with its workload instead.
-    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
-    pub profiles: SortedMap<String, Profile>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub profiles: BTreeMap<String, Profile>,
 }
 
 impl About {
@@ -80,8 +74,8 @@ impl About {
             quorate,
             seconds: 0.0,
             stores: BTreeSet::from([identity[..12].to_owned()]),
-            caveats: SortedMap::new(),
-            profiles: SortedMap::new(),
+            caveats: BTreeMap::new(),
+            profiles: BTreeMap::new(),
         })
     }
 

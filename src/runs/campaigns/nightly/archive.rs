@@ -9,11 +9,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use quorate_harness::support::escape;
-use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::text::NOTICE;
 use quorate_nodes::live::MESSAGE_LOG;
+use quorate_stored::night::ARCHIVE as FORMAT;
 use serde_json::{Value as Json, json};
 
 use super::signature::is_same_crash;
@@ -28,7 +27,6 @@ use crate::store::now;
 const FILE: &str = "archive.json";
 /// Findings are never pruned, and their report has the messages that matter.
 const MESSAGE_BYTES_MAX: u64 = 32 << 20;
-const FORMAT: Format = Format { name: "an archive of campaigns", version: 1, earlier: &[] };
 const CAMPAIGNS: &str = "campaigns";
 const LOCK: &str = "lock";
 /// The directory in which a store is copied, before it is moved to its place.
@@ -153,7 +151,7 @@ impl Archive {
             let night = Night::read(&store)?.filter(|night| !night.is_preliminary);
             nights.extend(night.map(|night| (store, night)));
         }
-        nights.stable_sort_by(|(_, one), (_, other)| one.about.started.cmp(&other.about.started));
+        nights.sort_by(|(_, one), (_, other)| one.about.started.cmp(&other.about.started));
         Ok(nights)
     }
 

@@ -7,9 +7,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Error, Result, anyhow};
-use quorate_harness::support::format::NewerVersion;
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::workloads::File;
+use quorate_stored::NewerVersion;
 
 use super::{Campaign, Night, Regressions, Unreadable};
 use crate::campaigns::torture::read_manifest;
@@ -77,7 +77,7 @@ impl Campaign {
             return false;
         }
         let Ok(file) = File::parse(path, &text) else { return false };
-        let Ok(workload) = file.to_spec() else { return false };
+        let Ok(workload) = file.resolve_to_run() else { return false };
         // The defaults of the lost lines would follow. Another version may have written fewer fields.
         let whole = workload_file::text(&workload, file.seed());
         let is_cut_short = whole.len() > text.len() && whole.starts_with(&text);

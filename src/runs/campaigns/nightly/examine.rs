@@ -3,7 +3,7 @@
 //! Runs have different faults, so the faults that a bug needs are the fewest with which it was seen. Failures that have
 //! these and more are attributed to the same bug.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -13,10 +13,8 @@ use quorate_checker::{Anomaly, Budget, Cancel};
 use quorate_harness::promise::{Hazards, promise};
 use quorate_harness::scheduler::{Script, ScriptLine};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
-use quorate_knowledge::workloads::{File, RunSpec, slug};
+use quorate_knowledge::workloads::{File, Workload, slug};
 use serde::{Deserialize, Serialize};
 
 use super::Campaign;
@@ -92,7 +90,7 @@ impl Effort {
 impl Observed {
     /// One failure with this row, to which the run of `base` with this seed has led.
     pub(super) fn new(
-        base: &RunSpec,
+        base: &Workload,
         (seed, ops): (Seed, u64),
         (row, anomaly): (&Row, &str),
         failure: Failure,
@@ -113,13 +111,13 @@ impl Observed {
     }
 
     /// A failure of which only its row and its variant of the workload are known.
-    fn unsaved(base: &RunSpec, variant: &RunSpec, seed: Seed, anomaly: &str) -> Self {
+    fn unsaved(base: &Workload, variant: &Workload, seed: Seed, anomaly: &str) -> Self {
         let signature = Signature::new(&base.name, variant, anomaly, "");
         Self { former_needs: Some(former_faults(variant)), ..Self::of_signature(signature, seed) }
     }
 
     /// A simulated failure, from its row alone; `None` if that does not name its faults.
-    fn of_row(base: &RunSpec, row: &AssessedRow, anomaly: &str) -> Option<Self> {
+    fn of_row(base: &Workload, row: &AssessedRow, anomaly: &str) -> Option<Self> {
         let mut observed = Self::unsaved(base, base, row.seed, anomaly);
         // The steps of a script or a runbook are the same in every run.
         if !base.has_fixed_steps() {
@@ -132,7 +130,7 @@ impl Observed {
 
 /// The failures of a campaign by signature. The result does not depend on the order of its rows.
 pub(super) fn examine(campaign: &Campaign, effort: Effort) -> Result<Vec<Observed>> {
-    let mut groups: SortedMap<(usize, &str), Vec<&AssessedRow>> = SortedMap::new();
+    let mut groups: BTreeMap<(usize, &str), Vec<&AssessedRow>> = BTreeMap::new();
     for row in &campaign.failed {
         for anomaly in row.failures(&campaign.workloads[row.workload]) {
             groups.entry((row.workload, anomaly)).or_default().push(row);
@@ -140,7 +138,7 @@ pub(super) fn examine(campaign: &Campaign, effort: Effort) -> Result<Vec<Observe
     }
     let mut all = Vec::new();
     for ((workload, anomaly), mut rows) in groups {
-        rows.stable_sort_by_key(|row| row.trial);
+        rows.sort_by_key(|row| row.trial);
         let (base, mut found) = (&campaign.workloads[workload], Vec::new());
         for (nth, row) in rows.iter().enumerate() {
             let observed = if base.is_real() {
@@ -158,7 +156,7 @@ pub(super) fn examine(campaign: &Campaign, effort: Effort) -> Result<Vec<Observe
     }
     // This comes last, since a reproduction of each finding matters more than its best name.
     let ops = campaign.manifest.ops.max(SEARCHED_OPS_MIN);
-    let general = |(base, one, trials): (&RunSpec, Observed, u64)| {
+    let general = |(base, one, trials): (&Workload, Observed, u64)| {
         let search = || Ok(generalised(base, one.clone(), (trials, ops), effort.shrinking));
         extra::attempt("identifying", search).unwrap_or(one)
     };
@@ -212,11 +210,11 @@ fn of_trial(
 
 /// A simulated finding with the most general signature that a search can show of it. Which faults a few failures had,
 /// and which anomaly came first, depends on their seeds; this search does not.
-fn generalised(base: &RunSpec, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
+fn generalised(base: &Workload, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
     let is_shrunk = !base.is_real() && one.naming != Naming::Provisional;
     let Some(saved) = one.saved.as_ref().filter(|_| is_shrunk) else { return one };
     let mut candidates = one.signature.explained_by(false).split_off(1);
-    candidates.stable_sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
+    candidates.sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
     let shown = candidates.iter().find_map(|wanted| {
         let mut failures = failures_with(base, |kind| wanted.allows(kind), effort, cancel);
         let (anomaly, variant, seed) = failures.find(|(anomaly, ..)| *anomaly == wanted.anomaly)?;
@@ -253,18 +251,18 @@ fn add(found: &mut Vec<Observed>, mut new: Observed) {
 
 /// The smallest reproduction of a simulated failure; `None` if its variant does not fail. `shrunk` may be known already.
 pub(super) fn of_simulated_run(
-    base: &RunSpec,
+    base: &Workload,
     trial: (Seed, u64),
     anomaly: &str,
-    (variant, seed): (RunSpec, Seed),
-    shrunk: Option<RunSpec>,
+    (variant, seed): (Workload, Seed),
+    shrunk: Option<Workload>,
     Effort { cancel, shrinking }: Effort,
 ) -> Option<Observed> {
     let shrink = || shrink_to_script(&variant, seed, anomaly, &mut |_| {}, shrinking);
     let shrunk = shrunk.or_else(|| (!shrinking.is_requested()).then(shrink)?);
     // The row of a reproduction, and its finding, if it fails.
-    let observed = |workload: RunSpec| {
-        let expecting = RunSpec {
+    let observed = |workload: Workload| {
+        let expecting = Workload {
             expect: without_bug(base),
             like: base.like.clone(),
             database: base.database.clone(),
@@ -289,7 +287,7 @@ pub(super) fn of_simulated_run(
 
 /// Whether a script fires timers in a cluster whose guarantee relies on time, as with leases. A script can fire them
 /// early, so it may fail without any bug.
-fn outruns_clocks(workload: &RunSpec) -> bool {
+fn outruns_clocks(workload: &Workload) -> bool {
     let with = |clock_skew| {
         promise(&workload.config, Hazards { clock_skew, ..workload.hazards() }).condition
     };
@@ -300,30 +298,30 @@ fn outruns_clocks(workload: &RunSpec) -> bool {
 /// The smallest script for a run with this anomaly; `None` if no script can show it, or the time was not enough for a
 /// short one. `watch` gets the steps left.
 pub fn shrink_to_script(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     anomaly: &str,
     watch: &mut dyn FnMut(u64),
     cancel: Cancel,
-) -> Option<RunSpec> {
+) -> Option<Workload> {
     extra::attempt("shrinking", || {
         let script = smallest_script(workload, seed, anomaly, watch, cancel);
         if let Some(script) = &script {
             // A reproduction that cannot be stored and read again would fail every later night of its archive.
             File::parse(Path::new("the shrunk workload"), &workload_file::text(script, None))?
-                .to_spec()?;
+                .resolve_to_run()?;
         }
         Ok(script)
     })?
 }
 
 fn smallest_script(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     anomaly: &str,
     watch: &mut dyn FnMut(u64),
     cancel: Cancel,
-) -> Option<RunSpec> {
+) -> Option<Workload> {
     let anomaly = Anomaly::REGISTER.into_iter().find(|it| it.name() == anomaly)?;
     let begun = Instant::now();
     let mut attempt = |anomaly| {
@@ -347,7 +345,7 @@ fn smallest_script(
 }
 
 /// Simulates a workload as it is. Returns the result, and its evidence.
-pub(super) fn simulated(workload: &RunSpec, seed: Seed, cancel: Cancel) -> (AssessedRow, String) {
+pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (AssessedRow, String) {
     let run = simulate(workload, seed, None, &mut |_| !cancel.is_requested());
     let run = run.expect("no file to write to");
     let ops = run.op_count() as u64;
@@ -359,7 +357,7 @@ pub(super) fn simulated(workload: &RunSpec, seed: Seed, cancel: Cancel) -> (Asse
 /// A failure of real nodes, from its files. Its workload is saved as far as it was shrunk.
 fn of_real_run(
     campaign: &Campaign,
-    base: &RunSpec,
+    base: &Workload,
     row: &AssessedRow,
     anomaly: &str,
 ) -> Result<Observed> {
@@ -379,9 +377,10 @@ fn of_real_run(
     let smallest = if is_shrunk { shrunk } else { whole };
     let failure = Failure { workload: read_workload(&smallest)?, seed, evidence };
     // Shrinking has seen its result fail, so it only gives way to a workload with fewer faults.
-    let is_smaller = |quick: &RunSpec| {
-        let size =
-            |own: &RunSpec| (own.nemesis.len(), if is_shrunk { 0 } else { own.clients.time_limit });
+    let is_smaller = |quick: &Workload| {
+        let size = |own: &Workload| {
+            (own.nemesis.len(), if is_shrunk { 0 } else { own.clients.time_limit })
+        };
         size(quick) < size(&failure.workload)
     };
     let quick = read_workload(&run.join(QUICK)).ok().filter(|quick| is_first && is_smaller(quick));
@@ -401,8 +400,8 @@ fn of_real_run(
     Ok(Observed { run: Some(run), naming, ..observed })
 }
 
-fn read_workload(path: &Path) -> Result<RunSpec> {
-    Ok(File::parse(path, &fs::read_to_string(path)?)?.to_spec()?)
+fn read_workload(path: &Path) -> Result<Workload> {
+    Ok(File::parse(path, &fs::read_to_string(path)?)?.resolve_to_run()?)
 }
 
 #[cfg(test)]
@@ -421,7 +420,7 @@ mod tests {
                 let signature = signature("lost-write", needs);
                 add(&mut found, Observed::of_signature(signature, Seed(seed)));
             }
-            let found: SortedMap<_, _> =
+            let found: BTreeMap<_, _> =
                 found.iter().map(|it| (it.signature.id(), it.failures.len())).collect();
             let expected =
                 [("a-b.lost-write.after-clock-skew+wipe", 1), ("a-b.lost-write.after-crash", 3)];

@@ -1,10 +1,10 @@
 //! The user's file of known findings, which do not fail a campaign.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use quorate_harness::protocol::in_plain_words;
-use quorate_harness::support::sorted::SortedMap;
 use serde::Deserialize;
 use toml::Spanned;
 use toml::value::Datetime;
@@ -13,7 +13,7 @@ use crate::store::{date, now};
 
 /// The known findings by identifier.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Known(pub(super) SortedMap<String, Entry>);
+pub struct Known(pub(super) BTreeMap<String, Entry>);
 
 /// Why a finding is accepted, and within which limits.
 #[derive(Debug, Clone, PartialEq)]

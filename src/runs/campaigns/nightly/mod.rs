@@ -30,7 +30,6 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, Result};
 use quorate_checker::Cancel;
-use quorate_harness::support::sort::StableSort as _;
 use serde::Serialize;
 
 use crate::store::replace;
@@ -83,7 +82,7 @@ fn entries(dir: &Path) -> Result<Vec<PathBuf>> {
     let paths = fs::read_dir(dir).and_then(|all| all.map(|entry| Ok(entry?.path())).collect());
     let mut paths: Vec<PathBuf> =
         paths.with_context(|| format!("cannot read {}", dir.display()))?;
-    paths.stable_sort();
+    paths.sort();
     Ok(paths)
 }
 

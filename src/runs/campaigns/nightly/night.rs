@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use crate::answer::Facts;
 use anyhow::{Error, Result};
 use quorate_checker::Cancel;
-use quorate_harness::support::format::Format;
-use quorate_harness::support::sorted::SortedMap;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
+use quorate_stored::night::SUMMARY as FORMAT;
 use serde::{Deserialize, Serialize};
 
 use super::examine::{Effort, Observed, examine};
@@ -28,18 +27,13 @@ use crate::store::{date, now};
 
 /// The file with the summary, in the store of a campaign that has ended.
 pub(crate) const SUMMARY: &str = "summary.json";
-const FORMAT: Format = Format {
-    name: "the summary of a campaign",
-    version: 5,
-    earlier: crate::campaigns::earlier::EARLIER_SUMMARIES,
-};
 
 /// A campaign, as far as it has run.
 #[derive(Debug)]
 pub struct Campaign {
     pub dir: PathBuf,
     pub manifest: CampaignManifest,
-    pub workloads: Vec<RunSpec>,
+    pub workloads: Vec<Workload>,
     pub tally: Tally,
     /// The runs that failed.
     pub failed: Vec<AssessedRow>,
@@ -58,7 +52,7 @@ pub struct Memory {
     /// Whether a change for the worse fails the night.
     pub fails_if_worse: bool,
     /// By identifier, the faults of each saved finding that has a runbook. Earlier releases did not name them.
-    pub faults_of_runbooks: SortedMap<String, BTreeSet<String>>,
+    pub faults_of_runbooks: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// The summary of a campaign.
@@ -125,7 +119,7 @@ pub struct OfWorkload {
     pub profile: Option<Profile>,
     pub(super) quorums: Option<MeasuredQuorums>,
     #[serde(default)]
-    pub impact: SortedMap<Metric, Distribution>,
+    pub impact: BTreeMap<Metric, Distribution>,
     /// When its last night before this one started.
     pub previous_night: Option<String>,
 }
@@ -316,7 +310,7 @@ impl Night {
             headline: headline.clone(),
             profile: None,
             quorums: None,
-            impact: SortedMap::new(),
+            impact: BTreeMap::new(),
             previous_night: None,
         };
         Ok(Self {

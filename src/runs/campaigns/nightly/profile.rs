@@ -7,13 +7,12 @@ use quorate_harness::generator::{Mix, Pace};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Protocol;
 use quorate_harness::protocol::{Object, Setting};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::show_duration;
 use quorate_knowledge::databases::settings::PLAIN_QUORUMS;
 use quorate_knowledge::databases::settings::{DatabaseSetting, System};
 use quorate_knowledge::guarantee::Consistency;
 use quorate_knowledge::workloads::{
-    Aspect, DurabilityPromise, Expectation, POWER_FAILURE, RunSpec, slug,
+    Aspect, DurabilityPromise, Expectation, POWER_FAILURE, Workload, slug,
 };
 use serde::{Deserialize, Serialize};
 
@@ -49,8 +48,8 @@ pub struct Profile {
     /// The kinds of faults that its options ask for, and that the machine can inject.
     pub(super) faults: BTreeSet<String>,
     /// The kinds that its campaign draws or leaves out by itself.
-    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
-    unnamed_faults: SortedMap<String, UnderFault>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    unnamed_faults: BTreeMap<String, UnderFault>,
     /// The kinds that the user has named, and that the machine cannot inject.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
@@ -87,7 +86,7 @@ impl UnderFault {
 
 impl Profile {
     /// `file` is the stem of the workload's file, and `ops` the operations of a simulated run.
-    pub fn of(workload: &RunSpec, file: Option<&str>, ops: u64) -> Self {
+    pub fn of(workload: &Workload, file: Option<&str>, ops: u64) -> Self {
         let strongest = strongest_variant(workload);
         let survived = match strongest.real() {
             _ if workload.varied.contains(&Aspect::Nodes) => None,
@@ -103,7 +102,7 @@ impl Profile {
             DurabilityPromise::Unstated => None,
         };
         let Consistency { condition, needs_clocks, .. } = strongest.guaranteed().consistency;
-        let mut under_faults = SortedMap::new();
+        let mut under_faults = BTreeMap::new();
         for (kind, fault) in unnamed_faults(workload) {
             let under_fault = UnderFault {
                 is_drawn: fault.is_drawn,
@@ -212,7 +211,7 @@ impl Profile {
 }
 
 /// The guarantee that the clients of each data centre have among themselves.
-fn local_guarantee(workload: &RunSpec) -> Option<String> {
+fn local_guarantee(workload: &Workload) -> Option<String> {
     let (across, stronger) = (workload.promise().condition, workload.stronger_guarantees());
     let of_centre = |place: usize| {
         let own = stronger.iter().find(|one| one.data_centre == place && one.finds[place]);
@@ -224,7 +223,7 @@ fn local_guarantee(workload: &RunSpec) -> Option<String> {
 }
 
 /// By the rule of `explain`, if it has one for the database.
-fn survives_lost_disk(workload: &RunSpec) -> Option<bool> {
+fn survives_lost_disk(workload: &Workload) -> Option<bool> {
     let config = match workload.real() {
         Some(real) => real.terms(workload.config.n)?,
         None => workload.database.as_ref()?.choice().database_config(),
@@ -256,7 +255,7 @@ pub(super) fn conditions() -> impl Iterator<Item = Condition> {
     plain.into_iter().chain(Isolation::ALL.map(C::Isolated))
 }
 
-fn subject(workload: &RunSpec, file: Option<&str>) -> String {
+fn subject(workload: &Workload, file: Option<&str>) -> String {
     // Only a simulated cluster is named after its settings.
     let name = match (file, &workload.database) {
         _ if workload.is_real() => &workload.name,
@@ -275,7 +274,7 @@ fn name_of(setting: &DatabaseSetting) -> &'static str {
     setting.written.strip_suffix('=').unwrap_or(setting.option)
 }
 
-fn settings(workload: &RunSpec, ops: u64) -> BTreeMap<String, String> {
+fn settings(workload: &Workload, ops: u64) -> BTreeMap<String, String> {
     let (config, mut all) = (&workload.config, BTreeMap::new());
     let unless_varied = |aspect, value: String| {
         if workload.varied.contains(&aspect) { VARIED.to_owned() } else { value }

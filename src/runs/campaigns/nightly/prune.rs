@@ -1,10 +1,10 @@
 //! Keeps an archive within its limits. The saved findings and the campaigns that have not ended always stay.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
-use quorate_harness::support::sorted::SortedSet;
 
 use super::{Archive, FINDINGS, Lock, Night, SUMMARY, entries, remove, sightings, write};
 use crate::campaigns::torture::StoredRows;
@@ -73,7 +73,7 @@ impl Archive {
 /// The nights that the next one is compared with: the last of each workload, those of its changes for the worse, and the
 /// two around an upgrade.
 fn still_compared(nights: &[Night]) -> Vec<&Night> {
-    let (mut subjects, mut starts, mut compared) = (SortedSet::new(), SortedSet::new(), Vec::new());
+    let (mut subjects, mut starts, mut compared) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for night in nights.iter().rev() {
         for workload in night.workloads.iter().filter(|workload| workload.runs > 0) {
             if subjects.insert(workload.subject()) {

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 use quorate_checker::Cancel;
 use quorate_harness::support::text::warn_once;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::examine::Effort;
 use super::{
@@ -115,7 +115,7 @@ impl Campaign {
     fn conclude_late(&self, memory: &Memory, cancel: Cancel) -> Result<Concluded> {
         let whole = self.conclude_with(memory, Effort { cancel, shrinking: no_time() })?;
         let tried = self.dir.join(TRIED);
-        let can_shrink = !self.failed.is_empty() && !self.workloads.iter().any(RunSpec::is_real);
+        let can_shrink = !self.failed.is_empty() && !self.workloads.iter().any(Workload::is_real);
         if !can_shrink || cancel.is_requested() || tried.exists() || write(&tried, "").is_err() {
             return Ok(whole);
         }

@@ -12,11 +12,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use anyhow::{Context, Result, bail};
 use quorate_checker::{Anomaly, Assessment, Cancel, Conclusion, Gap, Tolerance};
-use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
 use quorate_harness::support::wording::{counted, percent};
-use quorate_knowledge::workloads::{Caveats, Expectation, File, RunSpec};
+use quorate_knowledge::workloads::{Caveats, Expectation, File, Workload};
+use quorate_stored::night::REGRESSIONS as FORMAT;
 use serde::{Deserialize, Serialize};
 
 use super::examine::{Effort, Observed, of_simulated_run, simulated};
@@ -46,11 +46,6 @@ const SIMULATED_ATTEMPTS: u64 = 10;
 const REAL_ATTEMPTS: u64 = 2;
 
 const FILE: &str = "regressions.json";
-const FORMAT: Format = Format {
-    name: "the results of regression tests",
-    version: 3,
-    earlier: crate::campaigns::earlier::EARLIER_REGRESSIONS,
-};
 
 /// A saved finding, or any other workload file, that is ready to run.
 #[derive(Debug, Clone)]
@@ -63,11 +58,11 @@ pub struct RegressionTest {
     pub against: Option<String>,
     saved: Option<Saved>,
     /// The run that failed, with its seed. `None` if it has no seed, or does not fit the cluster any more.
-    exact: Option<(RunSpec, Seed)>,
+    exact: Option<(Workload, Seed)>,
     /// The workload of all further runs.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// The workload from which further runs of real nodes draw other faults; `None` if there are no such runs.
-    pub varied: Option<RunSpec>,
+    pub varied: Option<Workload>,
     /// The anomaly that a file without the table `finding` expects.
     shows: Option<Expectation>,
     /// Whether the run that failed is left out, because it does not fit the cluster any more.
@@ -144,7 +139,7 @@ struct Runs {
 
 impl Runs {
     /// Adds a run of this workload that has not failed.
-    fn add(&mut self, row: &AssessedRow, workload: &RunSpec) {
+    fn add(&mut self, row: &AssessedRow, workload: &Workload) {
         let assessment = row.assessment(workload).into_owned();
         match assessment.conclusion() {
             Conclusion::Inconclusive(gap) => return self.untested = Some(gap.clone()),
@@ -361,7 +356,7 @@ impl RegressionTest {
         done: &mut Runs,
         runs: u64,
         (live, dir, kind): (&LiveCampaign, &Path, &str),
-        draw: &dyn Fn(u64) -> (RunSpec, Seed),
+        draw: &dyn Fn(u64) -> (Workload, Seed),
         watch: &mut dyn FnMut(u64),
     ) -> Result<()> {
         let (mut begun, attempts) = (0, (runs - done.passed + 1).saturating_mul(REAL_ATTEMPTS));
@@ -376,7 +371,7 @@ impl RegressionTest {
             begun += jobs;
             planned.iter().try_for_each(|(_, dir)| remove(dir))?;
             let (passed, has_failed) = (AtomicU64::new(done.passed), AtomicBool::new(false));
-            let work = |((workload, seed), dir): &((RunSpec, Seed), PathBuf),
+            let work = |((workload, seed), dir): &((Workload, Seed), PathBuf),
                         on_start: &dyn Fn()| {
                 let run = live.run_on(None, (workload, *seed), dir, on_start)?;
                 match &run {

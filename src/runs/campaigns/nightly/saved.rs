@@ -1,14 +1,13 @@
 //! A saved finding: a workload file that reproduces it, with a table `finding`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use quorate_harness::support::format::NewerVersion;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedMap;
-use quorate_knowledge::workloads::{Expectation, File, RunSpec};
+use quorate_knowledge::workloads::{Expectation, File, Workload};
+use quorate_stored::NewerVersion;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::Table;
@@ -65,7 +64,7 @@ pub struct Record {
 
 /// A run that failed.
 pub(super) struct Failure {
-    pub(super) workload: RunSpec,
+    pub(super) workload: Workload,
     pub(super) seed: Seed,
     pub(super) evidence: String,
 }
@@ -85,7 +84,7 @@ impl Saved {
     pub(super) fn new(
         signature: Signature,
         failure: Failure,
-        base: &RunSpec,
+        base: &Workload,
         found_by: Seed,
         ops: u64,
     ) -> Self {
@@ -122,7 +121,7 @@ impl Saved {
         self.finding.repeats = Some(repeats);
     }
 
-    pub(super) fn set_quick(&mut self, workload: &RunSpec) {
+    pub(super) fn set_quick(&mut self, workload: &Workload) {
         (self.finding.version, self.finding.quick) = (VERSION, workload_file::text(workload, None));
     }
 
@@ -163,11 +162,11 @@ impl Saved {
     }
 
     /// By identifier, the faults of the findings in a folder that have a runbook. Their regression tests report any damage.
-    pub(super) fn faults_of_runbooks(dir: &Path) -> Result<SortedMap<String, BTreeSet<String>>> {
+    pub(super) fn faults_of_runbooks(dir: &Path) -> Result<BTreeMap<String, BTreeSet<String>>> {
         let faults = |path: &std::path::PathBuf| {
             let saved = Self::read(path).ok().filter(|saved| saved.workload.contains("runbook"))?;
             let workload =
-                File::parse(path, &saved.workload).and_then(|file| file.to_spec()).ok()?;
+                File::parse(path, &saved.workload).and_then(|file| file.resolve_to_run()).ok()?;
             workload.runbook().map(|_| (saved.id(), state_faults(&workload)))
         };
         Ok(toml_files(dir)?.iter().filter_map(faults).collect())
@@ -184,6 +183,6 @@ impl Saved {
 }
 
 /// What a workload expects of a cluster without a bug.
-pub(super) fn without_bug(workload: &RunSpec) -> Expectation {
+pub(super) fn without_bug(workload: &Workload) -> Expectation {
     if workload.expect.is_found() { Expectation::Promise } else { workload.expect }
 }

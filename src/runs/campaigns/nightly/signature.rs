@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_checker::Anomaly;
 use quorate_harness::nemesis::FaultKind;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_knowledge::workloads::{FaultSource, POWER_FAILURE, RunSpec, slug};
+use quorate_knowledge::workloads::{FaultSource, POWER_FAILURE, Workload, slug};
 use quorate_platform::process::Crash;
 use serde::{Deserialize, Serialize};
 
@@ -37,7 +36,7 @@ impl Signature {
     /// The signature of a failure of `reproduction`, which is a variant of the workload with this name.
     pub(super) fn new(
         workload: &str,
-        reproduction: &RunSpec,
+        reproduction: &Workload,
         anomaly: &str,
         evidence: &str,
     ) -> Self {
@@ -137,7 +136,7 @@ impl Signature {
                 |needs: &BTreeSet<String>| needs.iter().filter(|it| *it != need).cloned().collect();
             subsets.extend(subsets.iter().map(without).collect::<Vec<_>>());
         }
-        subsets.stable_sort_by_key(|needs| std::cmp::Reverse(needs.len()));
+        subsets.sort_by_key(|needs| std::cmp::Reverse(needs.len()));
         let with = |anomaly: &str, needs: &BTreeSet<String>| Self {
             anomaly: anomaly.to_owned(),
             needs: needs.clone(),
@@ -152,7 +151,7 @@ impl Signature {
 }
 
 /// The names of the faults of a workload that change the state of a node. In a runbook, repairs, cleanups, rebuilds and reads at ALL are remedies.
-pub(super) fn state_faults(workload: &RunSpec) -> BTreeSet<String> {
+pub(super) fn state_faults(workload: &Workload) -> BTreeSet<String> {
     let is_remedy = |kind: &FaultKind| {
         [&FaultKind::REPAIR, &FaultKind::READ_AT_ALL, &FaultKind::CLEANUP, &FaultKind::REBUILD]
             .contains(&kind)
@@ -164,7 +163,7 @@ pub(super) fn state_faults(workload: &RunSpec) -> BTreeSet<String> {
 }
 
 /// The names that releases up to 5447476 gave to any finding of a workload: all its faults, but none of a runbook.
-pub(super) fn former_faults(workload: &RunSpec) -> BTreeSet<String> {
+pub(super) fn former_faults(workload: &Workload) -> BTreeSet<String> {
     let faults = workload.faults().filter(|fault| {
         fault.kind.changes_state
             && ![FaultSource::Runbook, FaultSource::Audit].contains(&fault.source)

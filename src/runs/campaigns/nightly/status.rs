@@ -1,10 +1,8 @@
 //! The findings of a night, compared with earlier nights and with the known ones.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::statistics::{Estimate, at_least_once, cautious_rate};
 use quorate_harness::support::text::warn_once;
 use serde::{Deserialize, Serialize};
@@ -117,7 +115,7 @@ pub(super) fn identify(
 ) -> Vec<Observed> {
     let is_known = |signature: &Signature| memory.is_known(&signature.id());
     let was_seen = |signature: &Signature| seen.contains(&signature.id());
-    observed.stable_sort_by_key(|one| (one.signature.rank(), one.failures.is_empty()));
+    observed.sort_by_key(|one| (one.signature.rank(), one.failures.is_empty()));
     let mut findings: Vec<Observed> = Vec::new();
     for mut one in observed {
         // An entry that accepts a crash by its message alone, or with the date of its line, stays in force.
@@ -217,7 +215,7 @@ pub(super) fn compare(
     today: &str,
 ) -> Vec<Finding> {
     let earlier = sightings(&memory.earlier);
-    let mut signatures: SortedMap<String, Option<&Signature>> = SortedMap::new();
+    let mut signatures: BTreeMap<String, Option<&Signature>> = BTreeMap::new();
     let accepted = memory.known.iter().flat_map(|known| known.0.keys());
     signatures
         .extend(accepted.filter(|id| !changes::is_identifier(id)).map(|id| (id.clone(), None)));
@@ -294,7 +292,7 @@ pub(super) fn compare(
         }
     };
     let mut findings: Vec<Finding> = signatures.into_iter().map(finding).collect();
-    findings.stable_sort_by_key(|finding| {
+    findings.sort_by_key(|finding| {
         let is_loss = finding
             .signature
             .as_ref()

@@ -1,11 +1,10 @@
 //! Findings over several nights.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Result;
 use quorate_checker::Cancel;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 
 use super::signature::Signature;
@@ -41,8 +40,8 @@ impl Sightings<'_> {
 }
 
 /// The findings of these nights, which are in order, by identifier.
-pub fn sightings(nights: &[Night]) -> SortedMap<String, Sightings<'_>> {
-    let mut all: SortedMap<String, Sightings> = SortedMap::new();
+pub fn sightings(nights: &[Night]) -> BTreeMap<String, Sightings<'_>> {
+    let mut all: BTreeMap<String, Sightings> = BTreeMap::new();
     for night in nights {
         // A night that allows a finding, or lacks its fault, says nothing about its rate.
         let has_missed = |id: &str| {
@@ -86,7 +85,7 @@ pub struct Trend {
     /// In order.
     pub nights: Vec<Night>,
     /// The saved findings by identifier.
-    pub saved: SortedMap<String, Saved>,
+    pub saved: BTreeMap<String, Saved>,
 }
 
 /// Whether a directory is an archive, or the store of a campaign.
@@ -167,7 +166,7 @@ impl Trend {
     /// The nights of an archive that have ended.
     pub fn of_ended(archive: &Archive) -> Result<Self> {
         let nights = archive.nights()?.into_iter().map(|(_, night)| night).collect();
-        let mut trend = Self { nights, saved: SortedMap::new() };
+        let mut trend = Self { nights, saved: BTreeMap::new() };
         trend.add_findings(archive.dir()).map(|()| trend)
     }
 
@@ -177,7 +176,7 @@ impl Trend {
     }
 
     fn sort(&mut self) {
-        self.nights.stable_sort_by(|one, other| one.about.started.cmp(&other.about.started));
+        self.nights.sort_by(|one, other| one.about.started.cmp(&other.about.started));
     }
 
     fn add(&mut self, saved: Vec<Saved>) {

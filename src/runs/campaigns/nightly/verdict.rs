@@ -1,6 +1,5 @@
 //! The headlines of a night: what its findings and its changes make of the result of its runs.
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::{counted, list, plural};
 
 use super::{Campaign, Change, Direction, Finding, Memory, Night, Status};
@@ -123,7 +122,7 @@ impl Night {
             workload.headline = with_changes(headline, &own, fails_if_worse);
             left_out.extend_from_slice(kinds);
         }
-        left_out.stable_sort();
+        left_out.sort();
         left_out.dedup();
         let headline = with_left_out(self.headline.clone(), &left_out);
         self.headline = with_changes(headline, &Vec::from_iter(&self.changes), fails_if_worse);

@@ -3,7 +3,7 @@
 use quorate_checker::Anomaly;
 use quorate_harness::scheduler::{Envelope, Scheduler, ScriptLine, ScriptRecorder, Step};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_knowledge::workloads::{Expectation, Workload};
 
 use super::state::{Effect, Move, Setting, State, TICK};
 use crate::campaigns::shorten::{scripted, shorten};
@@ -14,7 +14,7 @@ pub struct Counterexample {
     /// The anomaly it shows.
     pub anomaly: Anomaly,
     /// The cluster with a minimal script.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// Length of the path to the violation, in transitions.
     pub moves: usize,
 }
@@ -29,7 +29,7 @@ impl Counterexample {
             base.config.protocol.name(),
             base.name
         );
-        let workload = RunSpec {
+        let workload = Workload {
             name: format!("{}-shortest", base.name),
             about,
             expect: Expectation::Anomaly(anomaly),

@@ -237,8 +237,7 @@ mod tests {
     fn fingerprints_are_equal_exactly_if_some_permutation_makes_the_states_equal() {
         for (protocol, n) in [("abd", 3), ("abd", 4), ("lww", 4), ("gifford", 4)] {
             let text = format!("[cluster]\nprotocol = '{protocol}'\nnodes = {n}\n");
-            let workload =
-                File::parse(Path::new("test"), &text).unwrap().to_simulated_spec().unwrap();
+            let workload = File::parse(Path::new("test"), &text).unwrap().resolve().unwrap();
             let bounds = Bounds {
                 crashes: 1,
                 duplicates: 0,

@@ -4,7 +4,7 @@ use quorate_checker::Conclusion;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::counted;
 use quorate_harness::uses::{Bearing, Method};
-use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_knowledge::workloads::{Expectation, Workload};
 
 use super::{Counterexample, End, ExplorationPlan, ExplorationResult};
 use crate::judge::{Headline, in_words};
@@ -12,7 +12,7 @@ use crate::judge::{Headline, in_words};
 /// The headline. It is inconclusive if the bounds allow no test, or if theory guarantees nothing beyond them.
 /// `asked` is the workload with all its faults.
 pub fn headline(
-    asked: &RunSpec,
+    asked: &Workload,
     question: &ExplorationPlan,
     proof: &ExplorationResult,
 ) -> Headline {

@@ -25,7 +25,7 @@ use quorate_checker::{Assessment, Gap};
 use quorate_harness::client::Action;
 use quorate_harness::promise::{Hazards, Promise};
 use quorate_harness::protocol::{NodeId, Object, Value};
-use quorate_knowledge::workloads::{Lifecycle, RunSpec};
+use quorate_knowledge::workloads::{Lifecycle, Workload};
 
 pub use counterexample::Counterexample;
 pub use explore::prove;
@@ -35,13 +35,13 @@ pub use headline::headline;
 #[derive(Debug, Clone)]
 pub struct ExplorationPlan {
     /// The cluster and the expected outcome. If an anomaly is expected, others do not end the exploration.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// The clients with their operations.
-    pub(crate) clients: Vec<Client>,
+    pub clients: Vec<Client>,
     /// Limits of the exploration.
-    pub(crate) bounds: Bounds,
+    pub bounds: Bounds,
     /// Reductions of the state space.
-    pub(crate) reductions: Reductions,
+    pub reductions: Reductions,
 }
 
 /// A client, which invokes its operations one after the other.
@@ -169,7 +169,7 @@ pub struct Progress {
 
 impl ExplorationPlan {
     /// The cluster of a workload with `writers` and `readers`, each with `ops` operations. Written values are 1, 2, ….
-    pub fn new(workload: &RunSpec, writers: u32, readers: u32, ops: u32, bounds: Bounds) -> Self {
+    pub fn new(workload: &Workload, writers: u32, readers: u32, ops: u32, bounds: Bounds) -> Self {
         let client = |letter: char, number: u32, action: &dyn Fn(u32) -> Action| Client {
             name: format!("{letter}{}", number + 1),
             operations: (0..ops)
@@ -182,7 +182,7 @@ impl ExplorationPlan {
         let reader = |number: u32| client('r', number, &|_| Action::Read);
         // An exploration has the replicas of one key, and chooses all steps itself.
         let config = workload.at_start(&workload.config).into_owned();
-        let mut workload = RunSpec { config, lifecycle: Lifecycle::default(), ..workload.clone() };
+        let mut workload = Workload { config, lifecycle: Lifecycle::default(), ..workload.clone() };
         workload.node_names.truncate(workload.config.n.into());
         Self {
             workload,

@@ -9,7 +9,6 @@ mod tests;
 
 use std::cmp::{Ordering, Reverse};
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::statistics::Estimate;
 use quorate_knowledge::databases::settings::DatabaseSettings;
 use quorate_knowledge::guarantee::Missed;
@@ -193,7 +192,7 @@ impl Entry {
 /// The places of these entries, the best first.
 pub(crate) fn order(entries: &[Entry]) -> Vec<usize> {
     let mut order: Vec<usize> = (0..entries.len()).collect();
-    order.stable_sort_by(|one, other| {
+    order.sort_by(|one, other| {
         let (one, other) = (&entries[*one], &entries[*other]);
         one.distance().cmp(&other.distance()).then(one.by_speed(other))
     });
@@ -208,7 +207,7 @@ pub(crate) fn order(entries: &[Entry]) -> Vec<usize> {
             is_tied(entry).then(|| (entry.safety, Reverse((is_beaten(), entry.changes, place))))
         })
         .collect();
-    order.stable_sort_by_key(|place| Reverse(keys[*place]));
+    order.sort_by_key(|place| Reverse(keys[*place]));
     order
 }
 
@@ -235,7 +234,7 @@ pub fn ties(entries: &[Entry]) -> Vec<usize> {
         return Vec::new();
     };
     near.retain(|place| !entries[*place].is_slower_by(LARGE, &entries[first]));
-    near.stable_sort();
+    near.sort_unstable();
     let mut ties = Vec::new();
     for wait in near.iter().filter_map(|place| entries[*place].wait) {
         let noise = libm::hypot(wait.half_width(), own.half_width()) + own.value * NOISE_LEAST;

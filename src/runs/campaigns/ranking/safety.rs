@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::counted;
-use quorate_harness::updated;
 use quorate_knowledge::databases::settings::{Assumption, DatabaseConfig};
 use quorate_knowledge::explain::{Answer, Options, Question, Requirements};
 use quorate_knowledge::guarantee::Missed;
@@ -69,7 +68,7 @@ impl Safety {
 
     /// Before anything is measured.
     pub fn of(answer: &Answer) -> Self {
-        let durability = updated!(Requirements { durability: true, ..Requirements::default() });
+        let durability = Requirements { durability: true, ..Requirements::default() };
         let (reads, writes) = answer.tolerance.survived();
         let losses =
             answer.tolerance.clients.iter().filter_map(|it| it.data.smallest(Domain::Node));

@@ -5,13 +5,11 @@
 
 mod standing;
 
-use quorate_harness::compat::release::{Release, before_0_2};
+use std::collections::BTreeSet;
+
 use quorate_harness::promise::{Condition, Hazards, Promise, Survived};
 use quorate_harness::protocol::{Configuration, Durability};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::Nanos;
-use quorate_harness::updated;
 use quorate_knowledge::cluster::{Dataset, Deployment};
 use quorate_knowledge::databases::settings::{
     DatabaseConfig, DatabaseSetting, DatabaseSettings, Value,
@@ -20,9 +18,8 @@ use quorate_knowledge::explain::{self, Answer, Options, Question};
 use quorate_knowledge::guarantee::Missed;
 use quorate_knowledge::topology::Domain;
 
-#[doc(hidden)]
 pub use self::standing::{Contest, Standing};
-use super::compare::{Comparison, ComparisonPlan};
+use super::compare::{Benchmark, Results};
 use super::ranking::{self, Copies, Doubt, Entry, Safety};
 use crate::judge::Headline;
 
@@ -103,8 +100,7 @@ pub fn candidates(
         requirements.failures,
         zones,
     );
-    let question =
-        updated!(Question { hazards, clients_in: zone.map(str::to_owned), ..Question::default() });
+    let question = Question { hazards, clients_in: zone.map(str::to_owned), ..Question::default() };
     candidates_of(&deployment, &deployment.only_dataset()?, &required, &question)
 }
 
@@ -130,10 +126,8 @@ pub fn candidates_of(
         .map(|(index, _)| usual.system.settings[index].option)
         .collect();
     let mut variations = usual.variations(|setting| !given.contains(&setting.option));
-    if Release::asked() > Release::Fifth {
-        variations.retain(|choice| !(usual.system.behaviour.is_dominated)(choice, &given));
-    }
-    variations.stable_sort_by_key(|choice: &DatabaseSettings<'_>| {
+    variations.retain(|choice| !(usual.system.behaviour.is_dominated)(choice, &given));
+    variations.sort_by_key(|choice: &DatabaseSettings<'_>| {
         usual.values.iter().zip(&choice.values).filter(|(usual, other)| usual != other).count()
     });
     let (mut tried, mut distinct, mut candidates) = (Vec::new(), Vec::new(), Vec::new());
@@ -148,7 +142,7 @@ pub fn candidates_of(
         tried.push(behaviour);
         let Ok(answer) = deployment.answer(dataset, &choice, question) else { continue };
         let unmet = requirements.unmet(&answer).into_iter();
-        let missed: SortedSet<Missed> = unmet.map(|unmet| unmet.requirement.into()).collect();
+        let missed: BTreeSet<Missed> = unmet.map(|unmet| unmet.requirement.into()).collect();
         // When replicas sync is a detail, unless the guarantee depends on it, or a level of reads or writes decides it.
         let is_level = |setting: &DatabaseSetting| matches!(setting.option, "read" | "write");
         let own = choice.system.settings.iter().zip(&choice.values);
@@ -173,7 +167,6 @@ pub fn candidates_of(
 
 impl Candidate {
     /// The settings, or that there is nothing to set.
-    #[doc(hidden)]
     pub fn name(&self) -> String {
         match self.config.choice().ok().and_then(|choice| choice.plain_store()) {
             Some(store) => store.quorums(),
@@ -183,12 +176,10 @@ impl Candidate {
     }
 
     /// Why the simulator's times are not those of these settings, as a clause.
-    #[doc(hidden)]
     pub fn untimed(&self) -> Option<&'static str> {
         self.config.choice().ok()?.untimed(false)
     }
 
-    #[doc(hidden)]
     pub fn safety(&self) -> Safety {
         let (condition, failures) =
             (self.promise.condition, self.survived.map_or(0, |it| it.reads.min(it.writes)));
@@ -205,7 +196,6 @@ impl Candidate {
     }
 
     /// The settings of an answer, which miss these requirements.
-    #[doc(hidden)]
     pub fn of(Answer { guarantee, tolerance, .. }: &Answer, missed: Vec<Missed>) -> Option<Self> {
         let (choice, (reads, writes)) = (guarantee.config.choice().ok()?, tolerance.survived());
         Some(Self {
@@ -218,19 +208,6 @@ impl Candidate {
             missed,
         })
     }
-}
-
-/// Ranks candidates by a comparison of their clusters, which must have the same order: first those that meet all
-/// requirements, then those that miss fewer, and the fastest first, unless safer settings are as fast within the noise.
-/// Only clients in `zone` count, if it is given.
-pub fn rank(
-    candidates: &[Candidate],
-    plan: &ComparisonPlan,
-    comparison: &Comparison,
-    requirements: &Requirements,
-    zone: Option<&str>,
-) -> Vec<Ranked> {
-    Contest { candidates, plan, requirements, zone }.rank(comparison)
 }
 
 /// A recommendation and its evidence.
@@ -247,14 +224,13 @@ pub struct Recommendation<'r> {
     /// The candidates in order of preference.
     pub ranked: &'r [Ranked],
     /// What was simulated.
-    pub plan: &'r ComparisonPlan,
+    pub plan: &'r Benchmark,
     /// The result of the simulation.
-    pub comparison: &'r Comparison,
+    pub results: &'r Results,
 }
 
 impl<'r> Recommendation<'r> {
     /// For the clients in a zone, or for all.
-    #[doc(hidden)]
     pub fn contest(&self, zone: Option<&'r str>) -> Contest<'r> {
         Contest {
             candidates: self.candidates,
@@ -265,12 +241,11 @@ impl<'r> Recommendation<'r> {
     }
 
     /// The headline, unless an unknown among these standings leaves the answer open.
-    #[doc(hidden)]
     pub fn headline_with(&self, standings: &[Standing]) -> Headline {
         let entries: Vec<Entry> = standings.iter().map(|it| it.entry.clone()).collect();
         let doubt = ranking::doubt(&entries).filter(|doubt| doubt.leaves_open());
         let name = |place: usize| self.candidates[place].name();
-        match doubt.filter(|_| !self.comparison.is_interrupted && !before_0_2()) {
+        match doubt.filter(|_| !self.results.is_interrupted) {
             Some(Doubt::Requirement(place, missed)) => Headline::inconclusive(format!(
                 "{} may meet the requirements: {}",
                 name(place),
@@ -295,7 +270,7 @@ impl<'r> Recommendation<'r> {
     /// The recommended settings, or that there are none.
     #[expect(clippy::disallowed_methods, reason = "a recommendation is no test")]
     pub fn headline(&self) -> Headline {
-        if self.comparison.is_interrupted || self.comparison.rounds == 0 {
+        if self.results.is_interrupted || self.results.rounds == 0 {
             return Headline::inconclusive("stopped before the simulation was complete");
         }
         match self.best() {

@@ -1,19 +1,13 @@
 //! What the measurements of candidates mean for their rank.
 
-use std::cmp::Reverse;
-
 use quorate_checker::Anomaly;
-use quorate_harness::compat::release::before_0_2;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::percent_in_table;
 use quorate_knowledge::guarantee::Missed;
 
 use super::{Candidate, Ranked, Requirements};
-use crate::campaigns::compare::{
-    ClientStats, Comparison, ComparisonPlan, FaultScenario, Measurements, Results, Scenario, Times,
-};
+use crate::campaigns::compare::{Benchmark, ClientStats, Point, Results, Scenario, Times};
 use crate::campaigns::ranking::{self, Changes, Entry, Within};
 use crate::judge::Judgement;
 
@@ -35,40 +29,25 @@ pub struct Standing {
 #[derive(Debug, Clone, Copy)]
 pub struct Contest<'c> {
     pub candidates: &'c [Candidate],
-    pub plan: &'c ComparisonPlan,
+    pub plan: &'c Benchmark,
     pub requirements: &'c Requirements,
     /// The zone whose clients count; `None` for all.
     pub zone: Option<&'c str>,
 }
 
-/// The measurements of a candidate under one condition.
-struct Measured<'m> {
-    candidate: usize,
-    is_healthy: bool,
-    figures: &'m Measurements,
-    timeout: Nanos,
-}
-
 impl Contest<'_> {
     /// In the order of the candidates.
-    pub fn standings(&self, comparison: &Comparison) -> Vec<Standing> {
-        let all = comparison.cells.iter().map(|cell| Measured {
-            candidate: cell.candidate,
-            is_healthy: cell.condition == FaultScenario::Healthy,
-            figures: &cell.measured,
-            timeout: cell.timeout,
-        });
-        self.of(&all.collect::<Vec<_>>())
+    pub fn standings(&self, results: &Results) -> Vec<Standing> {
+        let standing = |place: usize| {
+            let own = || results.points.iter().filter(|point| point.row == place);
+            let is_broken = own().any(|point| point.measured.judgement == Some(Judgement::Broken));
+            self.standing(place, own().find(|point| point.scenario == Scenario::Healthy), is_broken)
+        };
+        (0..self.candidates.len()).map(standing).collect()
     }
 
     fn entries(&self, results: &Results) -> Vec<Entry> {
-        let all = results.points.iter().map(|point| Measured {
-            candidate: point.row,
-            is_healthy: point.scenario == Scenario::Healthy,
-            figures: &point.measured,
-            timeout: point.timeout,
-        });
-        self.of(&all.collect::<Vec<_>>()).into_iter().map(|standing| standing.entry).collect()
+        self.standings(results).into_iter().map(|standing| standing.entry).collect()
     }
 
     /// The candidates whose further rounds may settle which one is best.
@@ -83,9 +62,8 @@ impl Contest<'_> {
     }
 
     /// After a short simulation, the candidates that may still be best, and then all others. Each list begins with the most promising.
-    pub fn preselect(&self, comparison: &Comparison) -> [Vec<usize>; 2] {
-        let entries: Vec<Entry> =
-            self.standings(comparison).into_iter().map(|it| it.entry).collect();
+    pub fn preselect(&self, results: &Results) -> [Vec<usize>; 2] {
+        let entries = self.entries(results);
         let at_best: Vec<Entry> = entries.iter().map(Entry::at_best).collect();
         let proven = entries.iter().filter(|entry| entry.missed.is_empty());
         let fastest = proven.min_by(|one, other| one.by_speed(other));
@@ -96,7 +74,7 @@ impl Contest<'_> {
             });
         // Few operations tie most candidates. So the safest and the fastest take turns.
         let mut by_speed = hopeful.clone();
-        by_speed.stable_sort_by(|one, other| entries[*one].by_speed(&entries[*other]));
+        by_speed.sort_by(|one, other| entries[*one].by_speed(&entries[*other]));
         let mut both = Vec::new();
         for place in hopeful.into_iter().zip(by_speed).flat_map(<[usize; 2]>::from) {
             both.extend((!both.contains(&place)).then_some(place));
@@ -104,30 +82,19 @@ impl Contest<'_> {
         [both, others]
     }
 
-    /// The best first.
-    pub(super) fn rank(&self, comparison: &Comparison) -> Vec<Ranked> {
-        let (mut ranked, entries): (Vec<Ranked>, Vec<Entry>) =
-            self.standings(comparison).into_iter().map(|it| (it.ranked, it.entry)).unzip();
-        if before_0_2() {
-            self.sort_by_mean(&mut ranked);
-            return ranked;
-        }
+    /// First the candidates that meet all requirements, then those that miss fewer. The fastest comes first, unless safer
+    /// settings are as fast within the noise.
+    pub fn rank(&self, results: &Results) -> Vec<Ranked> {
+        let (ranked, entries): (Vec<Ranked>, Vec<Entry>) =
+            self.standings(results).into_iter().map(|it| (it.ranked, it.entry)).unzip();
         ranking::order(&entries).into_iter().map(|place| ranked[place].clone()).collect()
     }
 
-    fn of(&self, all: &[Measured<'_>]) -> Vec<Standing> {
-        let standing = |place: usize| {
-            let own = || all.iter().filter(|measured| measured.candidate == place);
-            let is_broken = own().any(|it| it.figures.judgement == Some(Judgement::Broken));
-            self.standing(place, own().find(|it| it.is_healthy), is_broken)
-        };
-        (0..self.candidates.len()).map(standing).collect()
-    }
-
-    fn standing(&self, place: usize, healthy: Option<&Measured<'_>>, is_broken: bool) -> Standing {
+    fn standing(&self, place: usize, healthy: Option<&Point>, is_broken: bool) -> Standing {
         let (candidate, required) = (&self.candidates[place], self.requirements);
-        let zone = self.plan.zones[place].iter().position(|it| Some(it.name.as_str()) == self.zone);
-        let figures = healthy.map(|healthy| healthy.figures);
+        let zone =
+            self.plan.rows[place].zones.iter().position(|it| Some(it.name.as_str()) == self.zone);
+        let figures = healthy.map(|healthy| &healthy.measured);
         let seen = figures.map(|all| zone.and_then(|zone| all.zones.get(zone)).unwrap_or(&all.all));
         let seen = seen.cloned().unwrap_or_default();
         // All else being equal, the other operations count, too.
@@ -153,7 +120,7 @@ impl Contest<'_> {
             missed.extend((within > Some(Within::Yes)).then_some(requirement));
             unknown.extend((within == Some(Within::Unknown)).then_some(requirement));
         }
-        missed.stable_sort();
+        missed.sort();
         missed.dedup();
         let timed = healthy.filter(|_| mean.is_some() && is_timed);
         let entry = Entry {
@@ -164,7 +131,7 @@ impl Contest<'_> {
             changes: candidate.config.choice().map(|it| Changes::of(&it)).unwrap_or_default(),
             capacity: 0.0,
             wait: timed
-                .and_then(|it| it.figures.typical_wait(zone, required.reads, it.timeout, true)),
+                .and_then(|it| it.measured.typical_wait(zone, required.reads, it.timeout, true)),
             stale: seen.stale_reads().filter(|share| share.value > 0.0),
         };
         let [reads, writes] = [&seen.reads, &seen.writes].map(|it| it.quantile(required.quantile));
@@ -178,8 +145,12 @@ impl Contest<'_> {
         let Requirements { quantile, reads, .. } = *self.requirements;
         let within = |(times, share): (&Times, f64)| match times.quantile(quantile) {
             // No interval bounds a maximum, and the user has no operations of a kind that is so rare.
-            Some(time) if quantile >= 1.0 || share <= SHARE_LEAST || before_0_2() => {
-                if time > limit { Within::No } else { Within::Yes }
+            Some(time) if quantile >= 1.0 || share <= SHARE_LEAST => {
+                if time > limit {
+                    Within::No
+                } else {
+                    Within::Yes
+                }
             }
             Some(_) => Within::of(times.share_above(limit), 1.0 - quantile),
             None if seen.reads.count() + seen.writes.count() == 0 => Within::No,
@@ -187,34 +158,10 @@ impl Contest<'_> {
         };
         within((&seen.reads, reads)).max(within((&seen.writes, 1.0 - reads)))
     }
-
-    /// The order of releases before 0.2.0, in which any gain in the mean latency counts.
-    fn sort_by_mean(&self, ranked: &mut [Ranked]) {
-        let mean = |one: &Ranked| one.mean.unwrap_or(f64::INFINITY);
-        // Of those that miss something, the nearest come first.
-        let nearest = |one: &Ranked| {
-            let Candidate { promise, survived, .. } = &self.candidates[one.candidate];
-            let is_weak = one.missed.contains(&Missed::Consistency);
-            let least = survived.map(|survived| survived.reads.min(survived.writes));
-            (
-                Reverse(is_weak.then_some(promise.condition)),
-                Reverse(least.filter(|_| one.missed.contains(&Missed::Failures))),
-                is_weak && one.staleness != Some(0.0),
-            )
-        };
-        ranked.stable_sort_by(|one, other| {
-            let missed = one.missed.len().cmp(&other.missed.len());
-            missed.then(nearest(one).cmp(&nearest(other))).then(mean(one).total_cmp(&mean(other)))
-        });
-    }
 }
 
 /// Whether the share of stale reads is within a limit.
 fn is_rare(seen: &ClientStats, limit: f64) -> Within {
-    if before_0_2() {
-        let is_met = seen.stale().is_some_and(|share| share.value <= limit);
-        return if is_met { Within::Yes } else { Within::No };
-    }
     let none_yet =
         (seen.writes.count() > 0 && seen.reads.count() == 0).then(|| Estimate::share(0, 0));
     seen.stale_reads().or(none_yet).map_or(Within::No, |share| Within::of(share, limit))

@@ -17,10 +17,9 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Proof, RegisterOptions, check};
 use quorate_harness::scheduler::{Script, ScriptLine};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::Recording;
-use quorate_knowledge::workloads::{Expectation, NamedAnomaly, NeedsRegisters, RunSpec};
+use quorate_knowledge::workloads::{Expectation, NamedAnomaly, NeedsRegisters, Workload};
 
 use super::shorten::is_among;
 use crate::judge::{anomalies_of, most_telling, summarize_with_grounds};
@@ -47,7 +46,7 @@ pub struct Shrunk {
     /// What a run of the script calls it. Without the later steps, a stale read may have become a lost write.
     pub shown: NamedAnomaly,
     /// The cluster with the script.
-    pub workload: RunSpec,
+    pub workload: Workload,
     /// The size of the original run.
     pub before: Size,
     /// The size of the script.
@@ -107,7 +106,7 @@ pub fn not_shown(wanted: NamedAnomaly, found: &[Anomaly]) -> String {
 /// # Errors
 /// If the run does not show such an anomaly, or was still too long when cancelled.
 pub fn shrink(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     wanted: Option<NamedAnomaly>,
     cancel: Cancel,
@@ -119,7 +118,7 @@ pub fn shrink(
 /// Like [`shrink`], but a search that `watch` ends with more than `steps_max` steps counts as interrupted.
 pub(super) fn shrink_within(
     steps_max: usize,
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     wanted: Option<NamedAnomaly>,
     cancel: Cancel,
@@ -177,7 +176,7 @@ pub(super) fn shrink_within(
     Ok(Shrunk { anomaly: anomaly.class, shown, workload, before, after })
 }
 
-fn shows_expected(script: &RunSpec) -> bool {
+fn shows_expected(script: &Workload) -> bool {
     simulate(script, Seed(0), None, &mut |_| true).is_ok_and(|run| {
         let (summary, ..) = summarize_with_grounds(script, run, Budget::GENEROUS);
         script.expect.is_shown(&summary.anomalies, &summary.symptoms)
@@ -185,7 +184,7 @@ fn shows_expected(script: &RunSpec) -> bool {
 }
 
 /// What the run of a reproduction calls the anomaly that was preserved.
-fn shown_by(reproduction: &RunSpec, anomaly: NamedAnomaly, cancel: Cancel) -> NamedAnomaly {
+fn shown_by(reproduction: &Workload, anomaly: NamedAnomaly, cancel: Cancel) -> NamedAnomaly {
     let run = simulate(reproduction, Seed(0), None, &mut |_| !cancel.is_requested());
     let found = run.map(|run| anomalies_of(reproduction, &run, cancel)).unwrap_or_default();
     if is_among(anomaly, &found) && !found.contains(&anomaly) {
@@ -196,24 +195,17 @@ fn shown_by(reproduction: &RunSpec, anomaly: NamedAnomaly, cancel: Cancel) -> Na
 
 /// The anomaly to preserve, and the size of the original run.
 fn what_to_show(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     wanted: Option<NamedAnomaly>,
     cancel: Cancel,
 ) -> Result<(NamedAnomaly, Size), Unshrinkable> {
     let (run, recording) = record(workload, seed, workload.clients.ops, cancel);
     let mut found = anomalies_of(workload, &run, cancel);
-    found.stable_sort_by_key(|anomaly| most_telling(workload.expect, anomaly.class));
+    found.sort_by_key(|anomaly| most_telling(workload.expect, anomaly.class));
     // A class also stands for its zombie reads, as in the identifier of a finding.
     let of_class = |class: Anomaly| found.iter().find(|anomaly| anomaly.class == class);
     let zombie = found.iter().find(|anomaly| anomaly.is_zombie_read);
-    let was_called_lost = |wanted: Anomaly| {
-        let today = quorate_knowledge::workloads::earlier::expectation(
-            Expectation::Anomaly(wanted),
-            &run.history,
-        );
-        today == Expectation::Anomaly(Anomaly::StaleRead)
-    };
     let anomaly = match (wanted, found.first()) {
         (_, None) => return Err(Unshrinkable::NoViolation),
         (None, Some(first)) if workload.expect == Expectation::ZOMBIE_READ => {
@@ -221,13 +213,7 @@ fn what_to_show(
         }
         (None, Some(first)) => *first,
         (Some(wanted), _) => {
-            let chosen = if wanted.is_zombie_read {
-                zombie
-            } else {
-                of_class(wanted.class).or_else(|| {
-                    of_class(Anomaly::StaleRead).filter(|_| was_called_lost(wanted.class))
-                })
-            };
+            let chosen = if wanted.is_zombie_read { zombie } else { of_class(wanted.class) };
             let mut classes: Vec<Anomaly> = found.iter().map(|anomaly| anomaly.class).collect();
             classes.dedup();
             *chosen.ok_or(Unshrinkable::Another { wanted: wanted.class, found: classes })?
@@ -241,7 +227,7 @@ fn what_to_show(
     Ok((anomaly, Size::of_moves(&moves, &setting)))
 }
 
-fn record(workload: &RunSpec, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Recording) {
+fn record(workload: &Workload, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Recording) {
     let mut workload = workload.clone();
     workload.clients.ops = ops;
     let run = simulate_recording(&workload, seed, &mut |_| !cancel.is_requested());
@@ -250,7 +236,7 @@ fn record(workload: &RunSpec, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Rec
 
 /// The run with the fewest operations that shows the anomaly. Runs with the same seed begin with the same operations.
 fn shortest_run(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     anomaly: NamedAnomaly,
     cancel: Cancel,
@@ -268,7 +254,7 @@ fn shortest_run(
 
 /// The moves up to the end of the violation, or all moves if those do not reproduce it.
 fn up_to_violation(
-    workload: &RunSpec,
+    workload: &Workload,
     run: &Run,
     recording: &Recording,
     anomaly: NamedAnomaly,
@@ -329,7 +315,7 @@ impl Size {
         Self { ops, faults, steps: moves.len(), nodes: setting.config.n }
     }
 
-    fn of_script(workload: &RunSpec) -> Self {
+    fn of_script(workload: &Workload) -> Self {
         let lines: Vec<&ScriptLine> = workload.script.iter().flat_map(Script::lines).collect();
         let count =
             |counts: fn(&ScriptLine) -> bool| lines.iter().filter(|line| counts(line)).count();
@@ -356,7 +342,7 @@ mod tests {
     #[test]
     fn a_search_that_ends_early_is_not_minimal_and_keeps_to_its_size() {
         let text = "[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n[clients]\nops = 300";
-        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap();
         for seed in (1..=3).map(Seed) {
             let about = |steps_max, has_time| {
                 shrink_within(steps_max, &workload, seed, None, Cancel::NEVER, &mut |_| has_time)
@@ -371,7 +357,7 @@ mod tests {
     #[test]
     fn the_first_step_finds_the_violated_register_among_many() {
         let text = "[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n[clients]\nops = 600\nkeys = 60";
-        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap();
         let shrunk = (1..=12)
             .map(Seed)
             .filter_map(|seed| shrink(&workload, seed, None, Cancel::NEVER, &mut |_| false).ok());

@@ -2,7 +2,7 @@
 
 use quorate_checker::Cancel;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{NamedAnomaly, Workload};
 
 use super::{Shrunk, shrink};
 use crate::campaigns::guided::{Check, GuidedSearch};
@@ -12,9 +12,9 @@ const STEPS_MOST: u64 = 3_000_000;
 /// The number of failing runs that are shrunk, since each ends in another local minimum.
 const ATTEMPTS: usize = 5;
 
-/// The smallest script found in which a [model](RunSpec::model) shows an anomaly, under the kinds of faults that it
+/// The smallest script found in which a [model](Workload::model) shows an anomaly, under the kinds of faults that it
 /// has. `None` if the search found none, which does not prove that there is none.
-pub fn shrink_in_model(model: &RunSpec, anomaly: NamedAnomaly, cancel: Cancel) -> Option<Shrunk> {
+pub fn shrink_in_model(model: &Workload, anomaly: NamedAnomaly, cancel: Cancel) -> Option<Shrunk> {
     let mut search = GuidedSearch::new(model, model.nemesis.clone(), Check::Streaming, Seed(1));
     let failures = std::iter::from_fn(|| search.next_failure(STEPS_MOST, cancel));
     let scripts = failures.filter_map(|mut failure| {

@@ -4,7 +4,7 @@ use quorate_checker::Cancel;
 use quorate_harness::promise::promise;
 use quorate_harness::protocol::Configuration;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{NamedAnomaly, Workload};
 
 use crate::judge::anomalies_of;
 use crate::run::simulate;
@@ -17,11 +17,11 @@ const OPS_MOST: u64 = 2_000;
 /// The workload on the smallest cluster that shows the anomaly, with a matching seed. Only clusters with the same
 /// guarantee and the same quorum intersections are considered.
 pub(super) fn on_fewest_nodes(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     anomaly: NamedAnomaly,
     cancel: Cancel,
-) -> (RunSpec, Seed) {
+) -> (Workload, Seed) {
     let mut sizes = vec![vec![workload.config.clone()]];
     while let Some(last) = sizes.last().filter(|last| !last.is_empty()) {
         let hazards = workload.hazards();
@@ -43,7 +43,7 @@ pub(super) fn on_fewest_nodes(
     shown.next().unwrap_or_else(|| (workload.clone(), seed))
 }
 
-fn with_nodes(workload: &RunSpec, config: Configuration) -> RunSpec {
+fn with_nodes(workload: &Workload, config: Configuration) -> Workload {
     let mut fewer = workload.clone();
     let n = config.n;
     fewer.config = config;

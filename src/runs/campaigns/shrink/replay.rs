@@ -9,7 +9,7 @@ use quorate_harness::protocol::{Configuration, Key};
 use quorate_harness::scheduler::{Fate, Scheduler, Step};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::trace::Recording;
-use quorate_knowledge::workloads::{NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{NamedAnomaly, Workload};
 
 use super::moves::{Id, Move, Named, NamedStep};
 use crate::campaigns::shorten::is_among;
@@ -19,7 +19,7 @@ use crate::record::Recorder;
 /// The cluster and the clients of the run being shrunk.
 #[derive(Debug, Clone)]
 pub(super) struct Setting {
-    pub(super) workload: Arc<RunSpec>,
+    pub(super) workload: Arc<Workload>,
     /// That of the workload.
     pub(super) config: Arc<Configuration>,
     pub(super) timeout: Nanos,
@@ -144,7 +144,7 @@ mod tests {
     fn cancelling_stops_the_search_but_not_the_replay_for_a_script() {
         static CANCELLED: AtomicBool = AtomicBool::new(true);
         let text = "[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n[clients]\nops = 300";
-        let workload = File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap();
+        let workload = File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap();
         for seed in (1..=3).map(Seed) {
             let (anomaly, _) = what_to_show(&workload, seed, None, Cancel::NEVER).unwrap();
             let (run, recording) = record(&workload, seed, workload.clients.ops, Cancel::NEVER);

@@ -2,7 +2,7 @@
 
 use quorate_checker::Cancel;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{NamedAnomaly, Workload};
 
 use super::{Shrunk, Size, shown_by};
 use crate::campaigns::shorten::is_among;
@@ -10,17 +10,17 @@ use crate::judge::anomalies_of;
 use crate::run::simulate;
 
 pub(super) fn shrink(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     anomaly: NamedAnomaly,
     cancel: Cancel,
     watch: &mut dyn FnMut(Size) -> bool,
 ) -> Shrunk {
-    let run = |workload: &RunSpec, seed| {
+    let run = |workload: &Workload, seed| {
         simulate(workload, seed, None, &mut |_| !cancel.is_requested())
             .expect("no file to write to")
     };
-    let size = |workload: &RunSpec| Size {
+    let size = |workload: &Workload| Size {
         ops: run(workload, seed).op_count(),
         faults: workload
             .runbook()
@@ -29,7 +29,7 @@ pub(super) fn shrink(
         nodes: workload.config.n,
     };
     // Like a script, the result is saved without a seed, so it must not depend on one.
-    let shows = |shorter: &RunSpec| {
+    let shows = |shorter: &Workload| {
         [seed, Seed(0), Seed(1), Seed(2)]
             .into_iter()
             .all(|seed| is_among(anomaly, &anomalies_of(shorter, &run(shorter, seed), cancel)))

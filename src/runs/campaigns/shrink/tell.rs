@@ -3,7 +3,7 @@
 use quorate_harness::client::Action;
 use quorate_harness::scheduler::{ScriptLine, ScriptRecorder};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::{Expectation, NamedAnomaly, RunSpec};
+use quorate_knowledge::workloads::{Expectation, NamedAnomaly, Workload};
 
 use super::moves::{Move, NamedStep};
 use super::replay::Setting;
@@ -14,13 +14,13 @@ const STEP: Nanos = 1_000;
 
 /// The workload with the simplest script that shows the anomaly; if cancelled, with a literal one.
 pub(super) fn told(
-    workload: &RunSpec,
+    workload: &Workload,
     setting: &Setting,
     moves: &[Move],
     anomaly: NamedAnomaly,
     go_on: &mut dyn FnMut() -> bool,
-) -> RunSpec {
-    let base = RunSpec {
+) -> Workload {
+    let base = Workload {
         name: format!("{}-shrunk", workload.name),
         expect: Expectation::Anomaly(anomaly.class),
         script: None,

@@ -5,7 +5,7 @@ use quorate_checker::Cancel;
 use quorate_harness::generator::Mix;
 use quorate_harness::simulator::Detail;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use crate::campaigns::torture::messages_most;
 use crate::record::Recorder;
@@ -16,11 +16,11 @@ use crate::run::SimulatedRun;
 /// script. `watch` receives the smallest workload so far and ends the search by returning false. Cancelling also stops
 /// the current run.
 pub fn shrink_unavailable(
-    workload: &RunSpec,
+    workload: &Workload,
     seed: Seed,
     cancel: Cancel,
-    watch: &mut dyn FnMut(&RunSpec) -> bool,
-) -> Option<RunSpec> {
+    watch: &mut dyn FnMut(&Workload) -> bool,
+) -> Option<Workload> {
     if workload.has_fixed_steps() || !is_stuck(workload, seed, cancel) {
         return None;
     }
@@ -38,11 +38,11 @@ pub fn shrink_unavailable(
         "A minimal workload, shrunk from {}, that leaves a client unavailable with --seed {seed}.",
         workload.name
     );
-    Some(RunSpec { name: format!("{}-shrunk", workload.name), about, ..smallest })
+    Some(Workload { name: format!("{}-shrunk", workload.name), about, ..smallest })
 }
 
 /// Whether some client is unavailable at the end. Runs with a message flood are a different finding.
-fn is_stuck(workload: &RunSpec, seed: Seed, cancel: Cancel) -> bool {
+fn is_stuck(workload: &Workload, seed: Seed, cancel: Cancel) -> bool {
     let messages_most = messages_most(workload);
     let go_on = &mut |_| !cancel.is_requested();
     let run = SimulatedRun::new(workload, seed, Recorder::new(None), Detail::History);
@@ -54,9 +54,9 @@ fn is_stuck(workload: &RunSpec, seed: Seed, cancel: Cancel) -> bool {
 
 /// Variants of the workload with one simplification each, the largest first. Each is strictly smaller, so the search
 /// terminates.
-fn simpler(workload: &RunSpec) -> Vec<RunSpec> {
+fn simpler(workload: &Workload) -> Vec<Workload> {
     let mut all = Vec::new();
-    let mut propose = |change: &dyn Fn(&mut RunSpec)| {
+    let mut propose = |change: &dyn Fn(&mut Workload)| {
         let mut changed = workload.clone();
         change(&mut changed);
         if changed != *workload {

@@ -4,17 +4,16 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use quorate_checker::{Assessment, Conclusion, Verdict};
+use quorate_checker::{Assessment, Conclusion, Gap, Verdict};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedMap;
-use quorate_knowledge::workloads::{Caveats, RunSpec};
+use quorate_knowledge::workloads::{Caveats, Workload};
 use serde::{Deserialize, Serialize};
 
-use super::Row;
 use super::impact::{Impact, Metric};
 use super::trial::is_zero;
+use super::{Row, UNDECIDED};
 use crate::experiments::MeasuredQuorums;
-use crate::judge::{Grounds, Judgement, Summary, found};
+use crate::judge::{Grounds, Judgement, NO_RESPONSE, Summary, found};
 
 /// A line of the store. The words of its [`Row`] are for people and other programs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -28,8 +27,8 @@ pub struct AssessedRow {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) circumstances: Option<Circumstances>,
     /// For each finding of a real run, the kinds of faults that began before it. Rows before version 7 have none.
-    #[serde(skip_serializing_if = "SortedMap::is_empty")]
-    pub(crate) faults_before: SortedMap<String, BTreeSet<String>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) faults_before: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// What the headline of a campaign has to know of a run besides its result.
@@ -72,7 +71,7 @@ impl Deref for AssessedRow {
 
 impl From<Row> for AssessedRow {
     fn from(row: Row) -> Self {
-        Self { row, assessment: None, circumstances: None, faults_before: SortedMap::new() }
+        Self { row, assessment: None, circumstances: None, faults_before: BTreeMap::new() }
     }
 }
 
@@ -140,7 +139,7 @@ impl AssessedRow {
     /// Reads a line of the store, which any release may have written.
     pub(super) fn parse(line: &[u8]) -> serde_json::Result<Self> {
         let mut fields: serde_json::Value = serde_json::from_slice(line)?;
-        crate::campaigns::earlier::migrate_row(&mut fields);
+        quorate_stored::campaign::migrate_row(&mut fields);
         let mut take = |name| fields.as_object_mut()?.remove(name);
         let assessment = take("assessment").map(serde_json::from_value).transpose()?;
         let circumstances = take("circumstances").map(serde_json::from_value).transpose()?;
@@ -150,12 +149,10 @@ impl AssessedRow {
     }
 
     /// Whether the run of this workload was as expected.
-    pub(crate) fn assessment(&self, workload: &RunSpec) -> Cow<'_, Assessment> {
+    pub(crate) fn assessment(&self, workload: &Workload) -> Cow<'_, Assessment> {
         match &self.assessment {
             Some(assessment) => Cow::Borrowed(assessment),
-            None => {
-                Cow::Owned(crate::campaigns::earlier::assessment_of(&self.row, workload.is_real()))
-            }
+            None => Cow::Owned(assessment_of(&self.row, workload.is_real())),
         }
     }
 
@@ -163,4 +160,22 @@ impl AssessedRow {
     pub(super) fn has_result_of(&self, other: &Self) -> bool {
         self.row == Row { new: self.new.clone(), ..other.row.clone() }
     }
+}
+
+/// The assessment of a row that only has words. It depends on the workload, which no migration of a row can see.
+fn assessment_of(row: &Row, is_real: bool) -> Assessment {
+    let mut assessment = Assessment::default();
+    // Releases before 0.2.0 only say in the reason that a run may hide a violation.
+    let may_hide_violation = |why: &str| {
+        row.judgement.as_deref() == Some(Judgement::Undecided.name())
+            || why == UNDECIDED
+            || is_real && why.starts_with(NO_RESPONSE)
+    };
+    match &row.inconclusive {
+        Some(why) if may_hide_violation(why) => assessment.add_undecided(why.clone()),
+        Some(why) => assessment = assessment.with([Gap::Untested(why.clone())]),
+        None if row.is_failure() => assessment.add_keys(0, 1),
+        None => assessment.add_keys(1, 0),
+    }
+    assessment
 }

@@ -1,10 +1,9 @@
 //! The caveats of many runs, in a few lines.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_numbers;
 use quorate_harness::support::wording::counted;
 use quorate_knowledge::workloads::Caveats;
@@ -33,7 +32,7 @@ pub fn is_covered_by_other_runs(line: &str) -> bool {
 pub(crate) struct CaveatsOfRuns {
     runs: u64,
     /// For each list of caveats, its lines without their numbers.
-    lists: [SortedMap<String, Alike>; 4],
+    lists: [BTreeMap<String, Alike>; 4],
 }
 
 /// Lines that differ only in their numbers.
@@ -56,7 +55,7 @@ impl CaveatsOfRuns {
         let Row { trial, seed, .. } = run.row;
         self.runs += 1;
         for (known, lines) in self.lists.iter_mut().zip(caveats.lists_mut()) {
-            let mut own = SortedMap::<String, Vec<String>>::new();
+            let mut own = BTreeMap::<String, Vec<String>>::new();
             for line in lines.drain(..) {
                 own.entry(without_numbers(&line)).or_default().push(line);
             }
@@ -80,7 +79,7 @@ impl CaveatsOfRuns {
                 .flat_map(|alike| alike.examples.iter().map(move |line| (line, alike)))
                 .collect();
             all.retain(|(line, _)| !lines.contains(line));
-            all.stable_sort_by_key(|(_, alike)| Reverse(alike.runs));
+            all.sort_by_key(|(_, alike)| Reverse(alike.runs));
             if self.runs == 1 {
                 lines.extend(all.into_iter().map(|(line, _)| line.clone()));
                 continue;

@@ -6,9 +6,7 @@ use std::mem::{Discriminant, discriminant};
 
 use quorate_checker::{Assessment, Conclusion, Gap};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
-use quorate_knowledge::workloads::{RunSpec, ZOMBIE_READ};
+use quorate_knowledge::workloads::{Workload, ZOMBIE_READ};
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::Serialize;
 
@@ -68,20 +66,17 @@ pub struct Inconclusive {
 
 impl Inconclusive {
     /// Whether they may hide a violation, rather than having tested too little.
-    #[doc(hidden)]
     pub fn is_undecided(&self) -> bool {
         matches!(self.assessment.conclusion(), Conclusion::Undecided(_))
     }
 
     /// Whether nodes no longer answered at the end of the first one.
-    #[doc(hidden)]
     pub fn has_stopped_serving(&self) -> bool {
         let mut gaps = self.assessment.gaps().iter();
         gaps.any(|gap| matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. }))
     }
 
     /// Whether a kind of operation has never succeeded in the first one.
-    #[doc(hidden)]
     pub fn has_never_served(&self) -> bool {
         matches!(self.assessment.gaps(), [Gap::NoSuccess(_)])
     }
@@ -144,18 +139,16 @@ pub struct Tally {
     coverage: Coverage,
     /// How many trials of a group had a zombie read, by workload index and finding.
     #[serde(skip)]
-    zombie_reads: SortedMap<(usize, String), u64>,
+    zombie_reads: BTreeMap<(usize, String), u64>,
 }
 
 impl Tally {
     /// The result of these trials.
-    #[doc(hidden)]
-    pub fn of_rows(workloads: &[RunSpec], rows: &[Row]) -> Self {
+    pub fn of_rows(workloads: &[Workload], rows: &[Row]) -> Self {
         Self::of_assessed(workloads, &rows.iter().cloned().map(Into::into).collect::<Vec<_>>())
     }
 
-    #[doc(hidden)]
-    pub fn of_assessed(workloads: &[RunSpec], rows: &[AssessedRow]) -> Self {
+    pub fn of_assessed(workloads: &[Workload], rows: &[AssessedRow]) -> Self {
         let wanted = workloads.iter().filter(|workload| wants_violation(workload));
         let shown = wanted.map(|workload| (workload.name.clone(), false)).collect();
         let runs = vec![0; workloads.len()];
@@ -169,7 +162,7 @@ impl Tally {
         tally
     }
 
-    pub(super) fn add(&mut self, row: &AssessedRow, workloads: &[RunSpec]) {
+    pub(super) fn add(&mut self, row: &AssessedRow, workloads: &[Workload]) {
         let workload = &workloads[row.workload];
         self.trials += 1;
         self.runs[row.workload] += 1;
@@ -182,17 +175,14 @@ impl Tally {
         self.reach[row.workload].add(row, workload, &assessment);
         self.add_assessment(row, workload, &assessment);
         if let Some(shown) = self.shown.get_mut(&workload.name) {
-            *shown |= row.found.iter().any(|found| {
-                workload.expect.is_shown_by(found)
-                    || quorate_knowledge::workloads::earlier::was_shown_by(workload.expect, found)
-            });
+            *shown |= row.found.iter().any(|found| workload.expect.is_shown_by(found));
         }
         if let Some(finding) = row.finding().or(row.is_failure().then_some("unexpected")) {
             self.add_finding(row, workload, finding);
         }
     }
 
-    fn add_assessment(&mut self, row: &Row, workload: &RunSpec, assessment: &Assessment) {
+    fn add_assessment(&mut self, row: &Row, workload: &Workload, assessment: &Assessment) {
         let why = match assessment.conclusion() {
             _ if row.is_failure() => return self.failed[row.workload] += 1,
             Conclusion::Pass(_) | Conclusion::Violation => {
@@ -230,7 +220,6 @@ impl Tally {
     }
 
     /// What text calls the findings of a group. Its `finding` has only the class of a zombie read.
-    #[doc(hidden)]
     pub fn names_of<'g>(&self, group: &'g Group) -> Vec<&'g str> {
         match self.zombie_reads.get(&(group.workload_index, group.finding.clone())) {
             None => vec![&group.finding],
@@ -239,7 +228,7 @@ impl Tally {
         }
     }
 
-    fn add_finding(&mut self, row: &Row, workload: &RunSpec, finding: &str) {
+    fn add_finding(&mut self, row: &Row, workload: &Workload, finding: &str) {
         if row.is_zombie_read() {
             *self.zombie_reads.entry((row.workload, finding.to_owned())).or_default() += 1;
         }
@@ -270,25 +259,22 @@ impl Tally {
 
     /// Sorts everything into an order that does not depend on which trials finished first.
     pub(super) fn sort(&mut self) {
-        self.groups.stable_sort_by_key(|group| (!group.is_failure, group.trial));
-        self.inconclusive.stable_sort_by_key(|alike| alike.trial);
+        self.groups.sort_by_key(|group| (!group.is_failure, group.trial));
+        self.inconclusive.sort_by_key(|alike| alike.trial);
         self.nothing_new = self.coverage.nothing_new();
     }
 
     /// The number of finished trials of the workload with this index.
-    #[doc(hidden)]
     pub fn runs_of(&self, workload: usize) -> u64 {
         self.runs.get(workload).copied().unwrap_or_default()
     }
 
     /// The number of faults that were seen to take effect on real nodes.
-    #[doc(hidden)]
     pub fn injected(&self) -> u64 {
         self.reach.iter().map(|reach| reach.injected).sum()
     }
 
     /// The number of inconclusive runs on an overloaded machine.
-    #[doc(hidden)]
     pub fn overloaded(&self) -> u64 {
         self.reach.iter().map(|reach| reach.overloaded).sum()
     }
@@ -302,7 +288,7 @@ impl Tally {
     pub(super) fn new_in(&self, trial: u64, covered: &FxHashSet<u64>) -> Vec<u64> {
         let is_new = |what: &&u64| self.coverage.first.get(what).is_none_or(|first| trial < *first);
         let mut new: Vec<u64> = covered.iter().filter(is_new).copied().collect();
-        new.stable_sort();
+        new.sort_unstable();
         new
     }
 
@@ -349,7 +335,7 @@ mod tests {
 
     #[test]
     fn a_flood_is_not_called_an_interruption() {
-        let workload = File::parse("w.toml".as_ref(), "").unwrap().to_spec().unwrap();
+        let workload = File::parse("w.toml".as_ref(), "").unwrap().resolve_to_run().unwrap();
         let why = |found: &[&str]| {
             let row = serde_json::json!({ "trial": 0, "seed": 1, "ops": 7, "found": found });
             let row = AssessedRow::from(serde_json::from_value::<Row>(row).unwrap());

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use quorate_checker::{Anomaly, Assessment, Conclusion, Gap, Pass, Tolerance};
 use quorate_harness::promise::{Condition, data_centre_guarantees};
 use quorate_harness::support::wording::{capitalised, plural};
-use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_knowledge::workloads::{Expectation, Workload};
 
 use super::findings::Inconclusive;
 use super::{Group, Reach, Tally};
@@ -14,30 +14,21 @@ use crate::campaigns::listed;
 use crate::judge::{Headline, Mark};
 
 impl Tally {
-    /// The headline for all workloads. `missing` says in a clause why the campaign is incomplete, if it is.
-    pub(crate) fn overall_headline(
-        &self,
-        workloads: &[RunSpec],
-        missing: Option<&str>,
-    ) -> Headline {
-        with_reservations(self.result(workloads, missing), &self.reach)
-    }
-
     /// The headline for the workload at index `place`.
-    #[doc(hidden)]
     pub fn workload_headline(
         &self,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
         place: usize,
         missing: Option<&str>,
     ) -> Headline {
         with_reservations(self.result_of(workloads, place, missing), &self.reach[place..=place])
     }
 
-    /// Like [`Self::overall_headline`], for a caller that adds clauses of its own before [the reservations](with_reservations).
+    /// The headline for all workloads, without [its reservations](with_reservations). `missing` says in a clause why the
+    /// campaign is incomplete, if it is.
     pub(in crate::campaigns) fn result(
         &self,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
         missing: Option<&str>,
     ) -> Headline {
         let of_each: Vec<Headline> =
@@ -66,7 +57,7 @@ impl Tally {
     /// The same for one workload.
     pub(in crate::campaigns) fn result_of(
         &self,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
         place: usize,
         missing: Option<&str>,
     ) -> Headline {
@@ -158,7 +149,7 @@ pub(in crate::campaigns) fn with_reservations(mut headline: Headline, reach: &[R
 }
 
 /// A pass says what has held, if that is the same for all workloads.
-fn as_expected(pass: Pass, workloads: &[RunSpec], runs: u64) -> Headline {
+fn as_expected(pass: Pass, workloads: &[Workload], runs: u64) -> Headline {
     let mut all: Vec<String> = workloads.iter().map(held).collect();
     all.dedup();
     let has_demonstration = workloads.iter().any(|workload| workload.expect.is_found());
@@ -168,7 +159,7 @@ fn as_expected(pass: Pass, workloads: &[RunSpec], runs: u64) -> Headline {
         _ => GUARANTEES_HELD,
     };
     let needs_clocks =
-        all.len() == 1 && !has_demonstration && workloads.iter().any(RunSpec::needs_clocks);
+        all.len() == 1 && !has_demonstration && workloads.iter().any(Workload::needs_clocks);
     let clocks = if needs_clocks { ", if clocks agree" } else { "" };
     Headline::passed(pass, format!("{what} in {}{clocks}", shown(runs)))
 }
@@ -176,7 +167,7 @@ fn as_expected(pass: Pass, workloads: &[RunSpec], runs: u64) -> Headline {
 const GUARANTEES_HELD: &str = "The guarantees held";
 
 /// What has held if the runs of a workload pass.
-fn held(workload: &RunSpec) -> String {
+fn held(workload: &Workload) -> String {
     let condition = workload.promise().condition;
     match workload.expect {
         Expectation::Linearizable => {
@@ -190,7 +181,7 @@ fn held(workload: &RunSpec) -> String {
     }
 }
 
-fn violated(tally: &Tally, failures: &[&Group], runs: u64, workloads: &[RunSpec]) -> Headline {
+fn violated(tally: &Tally, failures: &[&Group], runs: u64, workloads: &[Workload]) -> Headline {
     let mut names: Vec<&str> = Vec::new();
     for name in failures.iter().flat_map(|group| tally.names_of(group)) {
         if !names.contains(&name) {

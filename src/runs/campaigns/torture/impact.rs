@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::percent_in_table;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use serde::{Deserialize, Serialize};
 
 use crate::judge::stale_reads;
@@ -62,7 +62,7 @@ impl Metric {
 }
 
 /// The figures that need no check of the history.
-pub(super) fn before_check(workload: &RunSpec, run: &Run) -> Impact {
+pub(super) fn before_check(workload: &Workload, run: &Run) -> Impact {
     let mut impact = Impact::new();
     // A probe takes nodes away until nothing works.
     if workload.is_probe() {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use quorate_harness::support::rng::Seed;
 use quorate_knowledge::databases::live::Build;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -15,7 +15,7 @@ use crate::store::workload_file;
 use crate::support::version;
 
 /// Format version of the store.
-pub(super) const VERSION: u32 = 7;
+pub(super) const VERSION: u32 = quorate_stored::campaign::MANIFEST.version;
 
 /// `campaign.json`: the parameters that must match for a campaign to be resumed or merged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,11 +62,10 @@ pub struct Listed {
 
 impl CampaignManifest {
     /// The parameters of a plan.
-    #[doc(hidden)]
     pub fn of_plan(plan: &Plan) -> Self {
-        let listed = |workload: &RunSpec| Listed {
+        let listed = |workload: &Workload| Listed {
             name: workload.name.clone(),
-            digest: hex(workload_file::text(workload, None)),
+            digest: hex(workload_file::fields(workload)),
             software: software(workload),
         };
         Self {
@@ -96,10 +95,10 @@ impl CampaignManifest {
 
     /// The parameters with the digests that this version gives to their workloads. Versions differ in how they write
     /// the same workload.
-    pub(super) fn with_digests(&self, workloads: &[RunSpec]) -> Self {
+    pub(super) fn with_digests(&self, workloads: &[Workload]) -> Self {
         let mut manifest = self.clone();
         for (listed, workload) in manifest.workloads.iter_mut().zip(workloads) {
-            listed.digest = hex(workload_file::text(workload, None));
+            listed.digest = hex(workload_file::fields(workload));
         }
         manifest
     }
@@ -133,7 +132,7 @@ impl CampaignManifest {
 }
 
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
-fn software(workload: &RunSpec) -> Option<String> {
+fn software(workload: &Workload) -> Option<String> {
     if let Some(server) = workload.own_server() {
         let commands =
             server.commands.values().map(String::as_str).chain(workload.client_program());

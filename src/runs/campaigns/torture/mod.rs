@@ -43,8 +43,7 @@ pub use plan::{Plan, Shard};
 pub(crate) use reach::Reach;
 pub use rows::StoredRows;
 pub use store::{CampaignStore, merge, merge_salvaged, read_manifest, read_rows, read_workloads};
-pub use swarm::Search;
-pub(crate) use swarm::draw;
+pub use swarm::{Search, draw};
 pub(crate) use trial::wants_violation;
 pub use trial::{FLOOD, Row, UNDECIDED, reproduction, trial};
 pub(in crate::campaigns) use trial::{
@@ -54,25 +53,6 @@ pub(in crate::campaigns) use unnamed::unnamed_faults;
 
 /// Maximum number of results waiting to be written, per worker.
 const WAITING_MOST: usize = 16;
-
-/// Runs the trials of a plan that are not in its store yet, and calls `watch` after each. Cancelling drops the trials
-/// in progress.
-///
-/// # Errors
-/// If a line cannot be written.
-///
-/// # Panics
-/// If a trial panics.
-pub(crate) fn torture(
-    plan: &Plan,
-    jobs: usize,
-    cancel: Cancel,
-    store: &mut CampaignStore,
-    rows: &[Row],
-    watch: &mut dyn FnMut(&Tally),
-) -> Result<Tally> {
-    continue_from(Tally::of_rows(&plan.workloads, rows), plan, jobs, cancel, store, watch)
-}
 
 /// Like [`torture`], after the trials of a tally.
 pub fn continue_from(

@@ -4,13 +4,13 @@ use std::fmt;
 use std::str::FromStr;
 
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 /// What a campaign, or one shard of it, runs.
 #[derive(Debug, Clone)]
 pub struct Plan {
     /// The workloads, which take turns: each trial runs the next one.
-    pub workloads: Vec<RunSpec>,
+    pub workloads: Vec<Workload>,
     /// The seed of the first trial; each further trial adds 1.
     pub first: Seed,
     /// Number of trials of all shards together; unlimited if `None`.

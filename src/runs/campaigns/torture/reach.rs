@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::{Anomaly, Assessment, Conclusion, Gap};
 use quorate_harness::nemesis::{FaultKind, NodeKind};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::{counted, plural};
-use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec, Target};
+use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, Target, Workload};
 
 use super::caveats::CaveatsOfRuns;
 use super::{AssessedRow, Distribution, Metric};
@@ -25,7 +24,7 @@ pub(crate) struct Reach {
     /// The conclusive runs with each kind of fault.
     pub(crate) by_fault: BTreeMap<String, u64>,
     /// For each kind of fault, the first inconclusive run that had it: its number, its seed and the reason.
-    first_inconclusive: SortedMap<String, (u64, Seed, String)>,
+    first_inconclusive: BTreeMap<String, (u64, Seed, String)>,
     /// The conclusive runs that had faults, or may have had some.
     with_faults: u64,
     /// The runs that lost writes, and those that had other anomalies, as their settings allow.
@@ -38,12 +37,12 @@ pub(crate) struct Reach {
     pub(super) injected: u64,
     pub(crate) caveats: CaveatsOfRuns,
     /// Inconclusive runs count too, since a long downtime makes a run inconclusive.
-    pub(crate) impact: SortedMap<Metric, Distribution>,
+    pub(crate) impact: BTreeMap<Metric, Distribution>,
     pub(crate) quorums: Option<MeasuredQuorums>,
 }
 
 impl Reach {
-    pub(super) fn add(&mut self, row: &AssessedRow, workload: &RunSpec, assessment: &Assessment) {
+    pub(super) fn add(&mut self, row: &AssessedRow, workload: &Workload, assessment: &Assessment) {
         let known = row.circumstances.as_ref();
         let may_have_faults =
             !workload.nemesis.is_empty() || workload.varied.contains(&Aspect::Faults);
@@ -116,7 +115,7 @@ impl Reach {
     }
 
     /// The kinds of faults that Quorate can inject into the nodes of a workload, and that no conclusive run has had, as a phrase.
-    pub(crate) fn untried_faults(&self, workload: &RunSpec) -> Option<String> {
+    pub(crate) fn untried_faults(&self, workload: &Workload) -> Option<String> {
         let Target::Installed(real) = &workload.target else { return None };
         // Rows of earlier releases do not name their faults.
         if self.by_fault.is_empty() && self.with_faults > 0 {
@@ -133,7 +132,7 @@ impl Reach {
         };
         let names =
             real.fault_kinds().filter(is_possible).map(|kind| kind.name).chain([POWER_FAILURE]);
-        let untried: SortedSet<&str> = names.filter(|name| !is_tried(name)).collect();
+        let untried: BTreeSet<&str> = names.filter(|name| !is_tried(name)).collect();
         (!untried.is_empty())
             .then(|| format!("these kinds of faults: {}", Vec::from_iter(untried).join(", ")))
     }
@@ -174,10 +173,9 @@ impl Reach {
 
 impl super::Tally {
     /// The kinds of faults that its runs have had.
-    #[doc(hidden)]
     pub fn kinds_of_faults(&self) -> Vec<String> {
         let all = self.reach.iter().flat_map(|runs| runs.by_fault.keys().cloned());
-        all.collect::<SortedSet<String>>().into_iter().collect()
+        all.collect::<BTreeSet<String>>().into_iter().collect()
     }
 }
 
@@ -201,13 +199,13 @@ mod tests {
     #[test]
     fn a_run_is_only_forgiven_if_others_have_tested_its_faults() {
         let file = File::parse("w.toml".as_ref(), "[http]\nstart = \"store\"").unwrap();
-        let workloads = [file.to_spec().unwrap()];
+        let workloads = [file.resolve_to_run().unwrap()];
         for number in 0..8_usize.pow(3) {
             let runs = [number % 8, number / 8 % 8, number / 64]
                 .map(|run| (FAULTS[run / 2], run % 2 == 0));
             let rows = runs.iter().enumerate().map(|(trial, run)| row(trial, run.0, run.1));
             let headline = Tally::of_assessed(&workloads, &rows.collect::<Vec<_>>())
-                .overall_headline(&workloads, None);
+                .workload_headline(&workloads, 0, None);
             let passed: Vec<&[&str]> = runs.iter().filter(|run| run.1).map(|run| run.0).collect();
             let tested = passed.concat();
             let passes = passed.len() >= 2

@@ -10,8 +10,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use quorate_harness::support::format::Format;
-use quorate_knowledge::workloads::{File as WorkloadFile, RunSpec, slug};
+use quorate_knowledge::workloads::{File as WorkloadFile, Workload, slug};
+use quorate_stored::campaign::MANIFEST as FORMAT;
 
 use super::assessed::plain;
 use super::manifest::{VERSION, difference, hex};
@@ -31,8 +31,6 @@ const RESERVED: [&str; 7] = [
     "schedules.json",
     "summary.json",
 ];
-const FORMAT: Format =
-    Format { name: "a campaign", version: VERSION, earlier: crate::campaigns::earlier::EARLIER };
 
 /// The store of a campaign on disk.
 #[derive(Debug)]
@@ -48,11 +46,10 @@ impl CampaignStore {
     ///
     /// # Errors
     /// If the store belongs to another campaign, or cannot be read or written.
-    #[doc(hidden)]
     pub fn open_for(
         dir: &Path,
         manifest: &CampaignManifest,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
     ) -> Result<(Self, Vec<Row>)> {
         let (store, rows) =
             Self::open_with(dir, manifest, workloads, StoredRows::read(dir)?.intact()?)?;
@@ -60,15 +57,14 @@ impl CampaignStore {
     }
 
     /// Like [`Self::open`], also if lines are damaged. They stay, so that [`StoredRows::lost`] keeps reporting them.
-    #[doc(hidden)]
     pub fn salvage(
         dir: &Path,
         manifest: &CampaignManifest,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
     ) -> Result<(Self, Vec<AssessedRow>)> {
         let stored = StoredRows::read(dir)?;
         // A simulated run has the same result again. A real one may pass, although the lost one failed.
-        let is_lost_for_good = workloads.iter().any(RunSpec::is_real) && stored.are_too_few();
+        let is_lost_for_good = workloads.iter().any(Workload::is_real) && stored.are_too_few();
         let (mut store, rows) = Self::open_with(dir, manifest, workloads, stored)?;
         if is_lost_for_good {
             store.mark_lost_runs()?;
@@ -77,8 +73,7 @@ impl CampaignStore {
     }
 
     /// Whether a directory is the store of another campaign. A damaged store is not, so that opening it reports the damage.
-    #[doc(hidden)]
-    pub fn has_another(dir: &Path, manifest: &CampaignManifest, workloads: &[RunSpec]) -> bool {
+    pub fn has_another(dir: &Path, manifest: &CampaignManifest, workloads: &[Workload]) -> bool {
         let manifest = CampaignManifest { version: VERSION, ..manifest.with_digests(workloads) };
         read_manifest(dir)
             .and_then(|found| Self::conflict(dir, &found, &manifest))
@@ -86,8 +81,7 @@ impl CampaignStore {
     }
 
     /// Fails if a new campaign in this directory would replace something. Other files, such as a CI job's log, may be there.
-    #[doc(hidden)]
-    pub fn refuse_foreign_files(dir: &Path, workloads: &[RunSpec]) -> Result<()> {
+    pub fn refuse_foreign_files(dir: &Path, workloads: &[Workload]) -> Result<()> {
         // If only the rows are left, opening the store reports that damage.
         if latest_manifest(dir).exists()
             || dir.join(rows::FILE).metadata().is_ok_and(|rows| rows.len() > 0)
@@ -136,7 +130,7 @@ impl CampaignStore {
     fn open_with(
         dir: &Path,
         manifest: &CampaignManifest,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
         stored: StoredRows,
     ) -> Result<(Self, Vec<AssessedRow>)> {
         Self::refuse_foreign_files(dir, workloads)?;
@@ -150,6 +144,14 @@ impl CampaignStore {
             let found = read_manifest(dir)?;
             is_written_alike = found.workloads == manifest.workloads;
             if let Some(why) = Self::conflict(dir, &found, &manifest)? {
+                if found.is_of_another_version() {
+                    bail!(
+                        "{} is the store of another campaign, or of one that only quorate {} can continue: {why}; \
+                         expected another --store. `quorate report` and `quorate merge` still read it",
+                        dir.display(),
+                        found.quorate
+                    );
+                }
                 bail!(
                     "{} is the store of another campaign: {}; expected the original command, or \
                      another --store",
@@ -169,7 +171,7 @@ impl CampaignStore {
             let means_the_same = |old: String| {
                 old == text
                     || WorkloadFile::parse(&path, &old)
-                        .and_then(|file| file.to_spec())
+                        .and_then(|file| file.resolve_to_run())
                         .is_ok_and(|stored| workload_file::text(&stored, None) == text)
             };
             if !fs::read_to_string(&path).is_ok_and(means_the_same) {
@@ -209,7 +211,6 @@ impl CampaignStore {
     }
 
     /// Appends the result of a trial with its assessment.
-    #[doc(hidden)]
     pub fn append(&mut self, row: &AssessedRow) -> Result<()> {
         let line = serde_json::to_string(row)? + "\n";
         self.rows.write_all(line.as_bytes()).with_context(|| {
@@ -226,7 +227,6 @@ impl CampaignStore {
     }
 
     /// Appends a line that is no row, so that whoever reads this store knows that it has lost runs.
-    #[doc(hidden)]
     pub fn mark_lost_runs(&mut self) -> Result<()> {
         let written = self.rows.write_all(b"{\"lost_runs\":true}\n");
         written.with_context(|| format!("cannot write to {}", self.dir.display()))
@@ -245,7 +245,7 @@ impl CampaignStore {
     }
 }
 
-fn workload_path(dir: &Path, workload: &RunSpec) -> PathBuf {
+fn workload_path(dir: &Path, workload: &Workload) -> PathBuf {
     dir.join(WORKLOADS).join(format!("{}.toml", slug(&workload.name)))
 }
 
@@ -282,16 +282,15 @@ pub fn read_rows(dir: &Path) -> Result<(Vec<Row>, u64)> {
 }
 
 /// Reads the workloads of the campaign stored in a directory.
-pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<RunSpec>> {
+pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<Workload>> {
     let read = |listed: &Listed| {
         let own = dir.join(WORKLOADS);
-        let path = crate::campaigns::earlier::workload_file(&own, &listed.name);
+        let path = quorate_stored::campaign::workload_file(&own, &listed.name, &slug(&listed.name));
         let path = path.unwrap_or_else(|| own.join(format!("{}.toml", slug(&listed.name))));
         let text =
             fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let workload = WorkloadFile::parse(&path, &text)?.to_spec()?;
-        if hex(&text) != listed.digest && hex(workload_file::text(&workload, None)) != listed.digest
-        {
+        let workload = WorkloadFile::parse(&path, &text)?.resolve_to_run()?;
+        if hex(&text) != listed.digest && hex(workload_file::fields(&workload)) != listed.digest {
             bail!("{} has changed since the campaign started", path.display());
         }
         Ok(workload)

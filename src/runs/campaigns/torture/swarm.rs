@@ -11,9 +11,8 @@ use quorate_harness::promise::{Condition, data_centre_guarantees, promise, survi
 use quorate_harness::protocol::NodeId;
 use quorate_harness::simulator::NetworkSettings;
 use quorate_harness::support::rng::{Rng, Seed};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
-use quorate_knowledge::workloads::{Expectation, RunSpec, Schedule};
+use quorate_knowledge::workloads::{Expectation, Schedule, Workload};
 use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 
@@ -37,12 +36,12 @@ pub enum Search {
 }
 
 /// Draws a variant of `workload` with `ops` operations. Scripts are returned unchanged.
-pub(crate) fn draw(workload: &RunSpec, seed: Seed, ops: u64, search: Search) -> RunSpec {
+pub fn draw(workload: &Workload, seed: Seed, ops: u64, search: Search) -> Workload {
     if workload.has_fixed_steps() {
         return workload.clone();
     }
     let mut rng = seed.fork("swarm");
-    let mut drawn = RunSpec { schedule: Schedule::default(), ..workload.clone() };
+    let mut drawn = Workload { schedule: Schedule::default(), ..workload.clone() };
     drawn.name = format!("{}-{seed}", workload.name);
     draw_clients(&mut drawn, ops, &mut rng);
     draw_world(&mut drawn, &mut rng);
@@ -57,7 +56,7 @@ pub(crate) fn draw(workload: &RunSpec, seed: Seed, ops: u64, search: Search) -> 
     drawn
 }
 
-fn draw_clients(workload: &mut RunSpec, ops: u64, rng: &mut Rng) {
+fn draw_clients(workload: &mut Workload, ops: u64, rng: &mut Rng) {
     let has_cas = workload.config.protocol.facts().has_cas;
     // Sequential consistency can only be decided if each read names its write.
     let needs_distinct_values = workload.promise().condition == Condition::Sequential
@@ -92,7 +91,7 @@ fn draw_clients(workload: &mut RunSpec, ops: u64, rng: &mut Rng) {
     clients.time_limit = clients.time_limit.min(TIME_LIMIT_TIMEOUTS * timeout);
 }
 
-fn draw_world(workload: &mut RunSpec, rng: &mut Rng) {
+fn draw_world(workload: &mut Workload, rng: &mut Rng) {
     let limit = workload.sim.timeout / 8;
     let sim = &mut workload.sim;
     sim.client_latency = draw_latency(sim.client_latency, limit, rng);
@@ -122,8 +121,8 @@ fn latencies(network: &NetworkSettings) -> impl Iterator<Item = Latency> {
 }
 
 /// Draws one latency for all links between data centres.
-fn draw_distance(workload: &mut RunSpec, limit: Nanos, rng: &mut Rng) {
-    let RunSpec { config, sim, .. } = workload;
+fn draw_distance(workload: &mut Workload, limit: Nanos, rng: &mut Rng) {
+    let Workload { config, sim, .. } = workload;
     let are_apart = |(from, to, _): &&mut (NodeId, NodeId, Latency)| {
         config.data_centre(*from) != config.data_centre(*to)
     };
@@ -155,7 +154,7 @@ pub(super) fn scale(base: Nanos, most: u32, rng: &mut Rng) -> Nanos {
 }
 
 /// Draws a subset of the possible faults.
-fn draw_nemesis(workload: &RunSpec, rng: &mut Rng) -> Vec<FaultSchedule> {
+fn draw_nemesis(workload: &Workload, rng: &mut Rng) -> Vec<FaultSchedule> {
     let mut drawn = Vec::new();
     for FaultSchedule { kind, targets, value, interval, duration, at_message, .. } in
         possible(workload)
@@ -181,7 +180,7 @@ fn draw_nemesis(workload: &RunSpec, rng: &mut Rng) -> Vec<FaultSchedule> {
 }
 
 /// In a quarter of the runs, as many nodes as the cluster survives stay isolated while it has to recover.
-fn draw_permanent_faults(workload: &mut RunSpec, rng: &mut Rng) {
+fn draw_permanent_faults(workload: &mut Workload, rng: &mut Rng) {
     if !workload.clients.recovery_without.is_empty() {
         workload.clients.count = workload.clients.count.max(workload.config.n.into());
     } else if rng.random_ratio(1, 4) {
@@ -190,7 +189,7 @@ fn draw_permanent_faults(workload: &mut RunSpec, rng: &mut Rng) {
         nodes.remove(rng.random_range(0..nodes.len().min(workload.clients.count as usize)));
         nodes.shuffle(rng);
         nodes.truncate(survived_for_good(&workload.config).into());
-        nodes.stable_sort();
+        nodes.sort_unstable();
         workload.clients.recovery_without = nodes;
     }
     if !workload.clients.recovery_without.is_empty() {
@@ -200,7 +199,7 @@ fn draw_permanent_faults(workload: &mut RunSpec, rng: &mut Rng) {
 }
 
 /// The faults of the workload, and all others that do not weaken its guarantee.
-pub(super) fn possible(workload: &RunSpec) -> Vec<FaultSchedule> {
+pub(super) fn possible(workload: &Workload) -> Vec<FaultSchedule> {
     let mut possible = workload.nemesis.clone();
     let promised = |hazards: quorate_harness::promise::Hazards| {
         let within = data_centre_guarantees(&workload.config, hazards);
@@ -253,7 +252,7 @@ mod tests {
     fn no_link_keeps_its_order_with_a_long_tail() {
         let text = "[cluster]\nprotocol = \"raft\"\ndata_centres = { a = 1, b = 1, c = 1 }";
         let file = File::parse(Path::new("apart.toml"), text).expect("it is TOML");
-        let base = file.to_simulated_spec().expect("it is possible");
+        let base = file.resolve().expect("it is possible");
         let networks =
             (0..1000).map(|seed| draw(&base, Seed(seed), 100, Search::Random).sim.network);
         let ordered: Vec<_> = networks.filter(|network| !network.reordering).collect();
@@ -269,13 +268,12 @@ mod tests {
     /// Findings that cannot be shrunk are saved as workloads.
     #[test]
     fn drawn_workloads_can_be_saved_and_read() {
-        let base = File::standard().to_simulated_spec().expect("it is possible");
+        let base = File::standard().resolve().expect("it is possible");
         let mut permanent = 0;
         for seed in 0..100 {
             let drawn = draw(&base, Seed(seed), 100, Search::Guided);
             let file = File::parse(Path::new("drawn.toml"), &drawn.to_toml()).expect("it is TOML");
-            let read =
-                file.to_simulated_spec().unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+            let read = file.resolve().unwrap_or_else(|error| panic!("seed {seed}: {error}"));
             assert_eq!(read.nemesis, drawn.nemesis, "seed {seed}");
             assert_eq!(read.clients, drawn.clients, "seed {seed}");
             permanent += drawn.clients.recovery_without.len();

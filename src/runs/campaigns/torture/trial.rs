@@ -6,7 +6,7 @@ use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::simulator::{Detail, number};
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{RunSpec, ZOMBIE_READ};
+use quorate_knowledge::workloads::{Workload, ZOMBIE_READ};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
@@ -83,7 +83,7 @@ impl Row {
     }
 
     /// The findings for which a run of this workload failed, without the anomalies that its guarantee allows.
-    pub(crate) fn failures(&self, workload: &RunSpec) -> Vec<&str> {
+    pub(crate) fn failures(&self, workload: &Workload) -> Vec<&str> {
         if !self.is_failure() {
             return Vec::new();
         }
@@ -103,7 +103,7 @@ pub(in crate::campaigns) struct Trial {
 /// # Panics
 /// If the trial panics.
 pub fn trial(
-    base: &RunSpec,
+    base: &Workload,
     place: usize,
     trial: u64,
     seed: Seed,
@@ -115,13 +115,13 @@ pub fn trial(
 }
 
 /// How many messages the nodes may send in a run before it counts as a flood.
-pub(in crate::campaigns) fn messages_most(workload: &RunSpec) -> u64 {
+pub(in crate::campaigns) fn messages_most(workload: &Workload) -> u64 {
     MESSAGES_MOST * (workload.clients.ops + OPS_BESIDES)
 }
 
 /// Runs a trial; `None` if it was cancelled, since a partial result would not be reproducible.
 pub(in crate::campaigns) fn run(
-    base: &RunSpec,
+    base: &Workload,
     place: usize,
     trial: u64,
     seed: Seed,
@@ -157,12 +157,16 @@ fn search_steps(ops: u64) -> u64 {
 }
 
 /// The guided search of a trial; `None` for a script, and if the workload expects a violation.
-fn guided(base: &RunSpec, seed: Seed) -> Option<GuidedSearch<'_>> {
+fn guided(base: &Workload, seed: Seed) -> Option<GuidedSearch<'_>> {
     guided_with(base, swarm::possible(base), seed)
 }
 
 /// Like [`guided`], with only these faults.
-fn guided_with(base: &RunSpec, faults: Vec<FaultSchedule>, seed: Seed) -> Option<GuidedSearch<'_>> {
+fn guided_with(
+    base: &Workload,
+    faults: Vec<FaultSchedule>,
+    seed: Seed,
+) -> Option<GuidedSearch<'_>> {
     let check = if ends_with_violation(base) { Check::Streaming } else { Check::AtTheEnd };
     (!base.has_fixed_steps() && !wants_violation(base))
         .then(|| GuidedSearch::new(base, faults, check, seed))
@@ -171,11 +175,11 @@ fn guided_with(base: &RunSpec, faults: Vec<FaultSchedule>, seed: Seed) -> Option
 /// The failures that a search with only some kinds of faults finds, for as long as those of `trials` trials take. Each
 /// has its first anomaly, its workload and its seed. The search is the same in every campaign.
 pub(in crate::campaigns) fn failures_with(
-    base: &RunSpec,
+    base: &Workload,
     is_allowed: impl Fn(&FaultKind) -> bool,
     (trials, ops): (u64, u64),
     cancel: Cancel,
-) -> impl Iterator<Item = (&'static str, RunSpec, Seed)> {
+) -> impl Iterator<Item = (&'static str, Workload, Seed)> {
     let faults = swarm::possible(base).into_iter().filter(|fault| is_allowed(fault.kind)).collect();
     let mut search = guided_with(base, faults, Seed(0));
     let failures = std::iter::from_fn(move || {
@@ -185,10 +189,10 @@ pub(in crate::campaigns) fn failures_with(
 }
 
 /// The run that gave a trial its result, as an ordinary workload and its seed. This repeats the trial's search.
-pub fn reproduction(base: &RunSpec, seed: Seed, ops: u64) -> (RunSpec, Seed) {
+pub fn reproduction(base: &Workload, seed: Seed, ops: u64) -> (Workload, Seed) {
     match guided(base, seed).and_then(|mut it| it.next_failure(search_steps(ops), Cancel::NEVER)) {
         Some(Failure { workload, seed: its_seed, .. }) => {
-            (RunSpec { name: format!("{}-{seed}", base.name), ..workload }, its_seed)
+            (Workload { name: format!("{}-{seed}", base.name), ..workload }, its_seed)
         }
         None => (swarm::draw(base, seed, ops, Search::Guided), seed),
     }
@@ -196,7 +200,7 @@ pub fn reproduction(base: &RunSpec, seed: Seed, ops: u64) -> (RunSpec, Seed) {
 
 /// Runs a variant with `ops` operations, final reads and the check of recovery; `None` if it was cancelled.
 fn run_whole(
-    base: &RunSpec,
+    base: &Workload,
     seed: Seed,
     ops: u64,
     search: Search,
@@ -243,7 +247,7 @@ fn run_whole(
 }
 
 /// Adjusts the row of a run that is to show an anomaly: not every seed has to.
-pub(super) fn note_expected(row: &mut Row, workload: &RunSpec, summary: &Summary) {
+pub(super) fn note_expected(row: &mut Row, workload: &Workload, summary: &Summary) {
     if !wants_violation(workload) {
         return;
     }
@@ -255,14 +259,14 @@ pub(super) fn note_expected(row: &mut Row, workload: &RunSpec, summary: &Summary
 }
 
 /// Whether the first violation of linearizability decides the result of a run.
-fn ends_with_violation(workload: &RunSpec) -> bool {
+fn ends_with_violation(workload: &Workload) -> bool {
     workload.clients.registers.object == Object::Register
         && !wants_violation(workload)
         && workload.promise().condition == Condition::Linearizable
 }
 
 /// Whether the workload is expected to show a violation in at least one run.
-pub(crate) fn wants_violation(workload: &RunSpec) -> bool {
+pub(crate) fn wants_violation(workload: &Workload) -> bool {
     workload.expect.is_found()
 }
 

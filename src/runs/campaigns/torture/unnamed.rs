@@ -1,9 +1,10 @@
 //! The faults that a campaign draws by itself, unless they would weaken the guarantee.
 
+use std::collections::BTreeMap;
+
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, NodeKind, Targets};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::SECOND;
-use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec};
+use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, Workload};
 
 use super::live::{faults_asked_for, strongest_variant};
 use super::swarm;
@@ -13,12 +14,12 @@ use super::swarm;
 pub(crate) struct UnnamedFault {
     pub(crate) is_drawn: bool,
     /// The strongest variant of the workload, with this fault.
-    pub(crate) workload: RunSpec,
+    pub(crate) workload: Workload,
 }
 
 /// By name, the kinds of faults that a campaign of this workload draws or leaves out by itself.
-pub(crate) fn unnamed_faults(base: &RunSpec) -> SortedMap<String, UnnamedFault> {
-    let mut all = SortedMap::new();
+pub(crate) fn unnamed_faults(base: &Workload) -> BTreeMap<String, UnnamedFault> {
+    let mut all = BTreeMap::new();
     if base.has_fixed_steps() || base.is_real() && !base.varied.contains(&Aspect::Faults) {
         return all;
     }
@@ -49,7 +50,7 @@ pub(crate) fn unnamed_faults(base: &RunSpec) -> SortedMap<String, UnnamedFault> 
     all
 }
 
-fn with_fault(workload: &RunSpec, kind: &'static FaultKind, value: u64) -> RunSpec {
+fn with_fault(workload: &Workload, kind: &'static FaultKind, value: u64) -> Workload {
     let mut with = workload.clone();
     with.nemesis.push(FaultSchedule {
         directions: kind.directions.clone(),

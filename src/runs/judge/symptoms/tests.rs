@@ -81,6 +81,7 @@ fn run(story: &str) -> Run {
         final_reads: None,
         recovery: None,
         timing: Timing::default(),
+        evidence: crate::evidence::StoreEvidence::default(),
         seen: ResponseCounts::default(),
         stopped_at: None,
         trace: None,

@@ -6,7 +6,7 @@ use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::protocol::{Key, NodeId, NodeSet, Object, TOMBSTONE, Value};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::phase::Phase;
 
@@ -31,7 +31,7 @@ struct Stored {
 impl Acknowledged {
     /// `None` if the final reads do not wait for missing writes. In the simulator they only wait if a loss fails the
     /// run, and nothing else would show it.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         let object = workload.clients.registers.object;
         let is_asked = || {
             let test = workload.durability();

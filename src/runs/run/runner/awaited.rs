@@ -10,7 +10,7 @@ use quorate_checker::{Datum, EventKind};
 use quorate_harness::client::{Action, Operation, Response, Transaction};
 use quorate_harness::protocol::{Key, Object, Value};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 /// The writes and probes of all objects.
 #[derive(Debug, Clone)]
@@ -57,7 +57,7 @@ impl Elements {
 
 impl Awaited {
     /// `None` if the store is simulated, or if no wait could change the result.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         let (clients, object) = (&workload.clients, workload.clients.registers.object);
         let waits = match object {
             Object::Queue | Object::Log => true,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use quorate_harness::client::{Action, Operation, Version};
 use quorate_harness::protocol::{ClientGroup, Key, NodeId, NodeSet, Value};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::locks::Locks;
 use super::runbook::Groups;
@@ -28,7 +28,7 @@ pub(super) struct Worker {
 }
 
 #[derive(Clone)]
-pub(super) struct Clients {
+pub(super) struct ClientStates {
     pub(super) workers: Vec<Worker>,
     /// Workers without an operation, in the order in which they are to begin one.
     pub(super) free: VecDeque<u32>,
@@ -55,8 +55,8 @@ pub(super) struct Clients {
     has_pace: bool,
 }
 
-impl Clients {
-    pub(super) fn new(workload: &RunSpec) -> Self {
+impl ClientStates {
+    pub(super) fn new(workload: &Workload) -> Self {
         let (count, node_count) = (workload.clients.count, workload.config.n);
         let worker = |process| Worker {
             process,

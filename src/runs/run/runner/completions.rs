@@ -7,8 +7,8 @@ use quorate_harness::support::time::Nanos;
 use quorate_harness::world::Completion;
 
 use super::{AnyWorld, RECONNECT, Runner, Stage, Worker, real};
+use crate::evidence::VersionedOp;
 use crate::record::RecordError;
-use crate::timing::VersionedOp;
 
 /// Fraction (1/n) of the timeout for which a client holds a lock. If it released it at once, no history could show two
 /// holders.

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::protocol::{Key, NodeSet};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::acknowledged::Acknowledged;
 use super::awaited::Awaited;
 use super::completions::Completed;
 use super::versions::Versions;
 use super::written_once::WrittenOnce;
+use crate::evidence::StoreEvidence;
 use crate::run::ResponseCounts;
 use crate::timing::Timing;
 
@@ -18,6 +19,7 @@ use crate::timing::Timing;
 pub(super) struct Evidence {
     /// The latencies, and when the cluster served clients.
     pub(super) timing: Timing,
+    pub(super) store: StoreEvidence,
     pub(super) seen: ResponseCounts,
     /// The nodes through which an operation succeeded.
     pub(super) served: NodeSet,
@@ -33,11 +35,12 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
-    pub(super) fn new(workload: &RunSpec) -> Self {
+    pub(super) fn new(workload: &Workload) -> Self {
         let mut timing = Timing::default();
         timing.service.split(0);
         Self {
             timing,
+            store: StoreEvidence::default(),
             seen: ResponseCounts::default(),
             served: NodeSet::EMPTY,
             keys: BTreeSet::new(),

@@ -68,7 +68,7 @@ fn expected_length(runner: &Runner<'_, impl AnyWorld>) -> String {
 /// Says for how much longer the final reads are repeated, and why.
 pub(super) fn notify_of_wait(runner: &Runner<'_, impl AnyWorld>, left: Nanos) {
     notify(runner, || {
-        let why = match runner.evidence.timing.service.store.missing_writes {
+        let why = match runner.evidence.store.missing_writes {
             Some(missing) => format!("The final reads miss {}", missing.amount()),
             None => "The nodes return different values".to_owned(),
         };

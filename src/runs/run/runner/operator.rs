@@ -1,7 +1,7 @@
 //! Lets experiments choose each operation and fault of a run. The runner records them like any others.
 
 use quorate_harness::client::{Action, Operation};
-use quorate_harness::nemesis::{Change, Fault};
+use quorate_harness::nemesis::{Fault, FaultAction};
 use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
@@ -39,7 +39,7 @@ pub(super) fn experiment(
     runner.drain(watch)?;
     let workload = runner.workload.clone();
     let left = hand_to(runner, watch, |operator| in_run(&workload, experiments, operator))?;
-    let store = &mut runner.evidence.timing.service.store;
+    let store = &mut runner.evidence.store;
     (store.failed_step, store.not_tested) = (left.failure, left.not_tested);
     store.quorums = left.quorums;
     Ok(())
@@ -135,7 +135,7 @@ impl<W: AnyWorld> Operator for Watched<'_, '_, W> {
         runner.check_world().map(|()| changed)
     }
 
-    fn replace(&mut self, end: &Fault, next: &Fault, change: &Change) -> Result<(), RunError> {
+    fn replace(&mut self, end: &Fault, next: &Fault, change: &FaultAction) -> Result<(), RunError> {
         let runner = &mut *self.runner;
         let applied = runner.faults.replace(&mut *runner.world, [end, next], change);
         runner.record_fault(end, applied)?;

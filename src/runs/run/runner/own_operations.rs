@@ -25,7 +25,10 @@ impl<W: AnyWorld> Runner<'_, W> {
             return drawn;
         }
         let place = self.generator_rng.random_range(0..count);
-        Operation { action: Action::own(place, self.clients.ops.cast_signed() + 1), ..drawn }
+        Operation {
+            action: Action::Own { operation: place, value: self.clients.ops.cast_signed() + 1 },
+            ..drawn
+        }
     }
 
     /// Records the invocation of such an operation, or its completion with a response.
@@ -36,7 +39,9 @@ impl<W: AnyWorld> Runner<'_, W> {
         operation: Operation,
         response: Option<&Response>,
     ) -> Result<EventKind, RecordError> {
-        let (place, value) = operation.action.as_own().expect("the caller has checked it");
+        let Action::Own { operation: place, value } = operation.action else {
+            unreachable!("the caller has checked it")
+        };
         let name =
             self.workload.own_rule().expect("only a rule has such operations").operations[place];
         // Nothing says that it only reads, so it is classified like a write.
@@ -51,8 +56,7 @@ impl<W: AnyWorld> Runner<'_, W> {
             outcome.and_then(|outcome| outcome.answer).map_or(Datum::Int(value), |answer| *answer);
         self.recorder.own(now, (process, kind), (name, operation.key, value), error)?;
         if response.is_some() {
-            let outcomes =
-                self.evidence.timing.service.store.own_operations.entry(name).or_default();
+            let outcomes = self.evidence.store.own_operations.entry(name).or_default();
             outcomes.sent += 1;
             outcomes.succeeded += u64::from(kind == EventKind::Ok);
             outcomes.last_error = error.or(outcomes.last_error);
@@ -72,7 +76,7 @@ impl<W: AnyWorld> Runner<'_, W> {
         }
         let worker = completion.process % self.clients.workers.len() as u32;
         let super::Worker { operation, node, .. } = self.clients.workers[worker as usize];
-        if operation.action.as_own().is_none() {
+        if !matches!(operation.action, Action::Own { .. }) {
             return Ok(None);
         }
         real::name_node(self, node);
@@ -106,20 +110,17 @@ impl<W: AnyWorld> Runner<'_, W> {
             value: self.clients.ops.cast_signed(),
         };
         let until = self.world.now().saturating_add(self.workload.clients.restart_timeout);
-        let (names, before) = (
-            rule.operations[places].to_vec(),
-            self.evidence.timing.service.store.own_operations.clone(),
-        );
+        let (names, before) =
+            (rule.operations[places].to_vec(), self.evidence.store.own_operations.clone());
         self.carry_out(&mut phase, until, watch)?;
         for name in names {
-            if let Some(outcomes) = self.evidence.timing.service.store.own_operations.get_mut(name)
-            {
+            if let Some(outcomes) = self.evidence.store.own_operations.get_mut(name) {
                 outcomes.has_failed_finally =
                     outcomes.succeeded == before.get(name).map_or(0, |earlier| earlier.succeeded);
             }
         }
         let is_complete = phase.done.iter().all(|(done, _)| *done == phase.all.len());
-        self.evidence.timing.service.store.lacks_final_own = !is_complete;
+        self.evidence.store.lacks_final_own = !is_complete;
         self.drain(watch)
     }
 }
@@ -139,7 +140,7 @@ impl Phase for Final {
         self.value += 1;
         Some((
             NodeAssignment::home(worker, self.nodes),
-            Operation { key, action: Action::own(place, self.value) },
+            Operation { key, action: Action::Own { operation: place, value: self.value } },
         ))
     }
 

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response};
-use quorate_harness::nemesis::{Change, Fault, FaultKind, StoreEvent};
+use quorate_harness::nemesis::{Fault, FaultAction, FaultKind, StoreEvent};
 use quorate_harness::protocol::{ClientGroup, Key, NodeId, NodeSet, Value};
 use quorate_harness::runbook::{Function, Runbook, State, Step, Work};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
@@ -93,9 +93,9 @@ pub(super) fn follow(
         }
         notify(runner, || format!("step {number} of {}: {}", runbook.steps.len(), step.text));
         let begun = runner.world.now();
-        let level = step
-            .reads_all
-            .then(|| Fault::of(&FaultKind::READ_AT_ALL, Change::Event(StoreEvent::ReadAll(true))));
+        let level = step.reads_all.then(|| {
+            Fault::of(&FaultKind::READ_AT_ALL, FaultAction::Event(StoreEvent::ReadAll(true)))
+        });
         level.iter().try_for_each(|fault| runner.apply(fault))?;
         let failure = match &step.work {
             Work::Operate { .. } => operate(runner, step, &mut last_value, watch)?,
@@ -110,7 +110,7 @@ pub(super) fn follow(
         });
         level.iter().filter_map(Fault::undo).try_for_each(|end| runner.apply(&end))?;
         let failure = failure.filter(|_| !runner.has_stopped());
-        let store = &mut runner.evidence.timing.service.store;
+        let store = &mut runner.evidence.store;
         store.step_times.push(runner.world.now() - begun);
         if let Some(why) = failure {
             store.failed_step = Some(format!("the step `{}` failed: {why}", step.text));
@@ -282,14 +282,14 @@ pub(super) fn repair_finally(
         servers.take_upkeep_error();
         servers.expect_ready();
     }
-    runner.world.apply(&Change::Event(StoreEvent::Repair));
+    runner.world.apply(&FaultAction::Event(StoreEvent::Repair));
     await_upkeep(runner, false, watch)?;
     let error = runner
         .world
         .servers()
         .and_then(quorate_harness::world::servers::Servers::take_upkeep_error);
     let is_repaired = error.is_none() && !runner.has_stopped();
-    let store = &mut runner.evidence.timing.service.store;
+    let store = &mut runner.evidence.store;
     store.is_repaired = is_repaired;
     store.failed_step = error.map(|why| format!("the final repair failed: {why}"));
     Ok(())

@@ -5,7 +5,7 @@ use quorate_harness::simulator::{Detail, NodeStep, Simulation};
 use quorate_harness::support::rng::{Rng, Seed};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::{Branch, RunSpec};
+use quorate_knowledge::workloads::{Branch, Workload};
 use rand::RngExt as _;
 
 use super::{Runner, Watch, ending, runbook};
@@ -30,7 +30,7 @@ struct Wait {
 
 /// A simulated run in progress. A clone is a snapshot.
 #[derive(Clone)]
-pub(crate) struct SimulatedRun<'f> {
+pub struct SimulatedRun<'f> {
     runner: Runner<'f, Box<Simulation>>,
     seed: Seed,
     /// Draws the faults that follow steps.
@@ -48,12 +48,7 @@ pub(crate) struct SimulatedRun<'f> {
 
 impl<'f> SimulatedRun<'f> {
     /// Starts a run of a workload without a script.
-    pub(crate) fn new(
-        workload: &RunSpec,
-        seed: Seed,
-        recorder: Recorder<'f>,
-        detail: Detail,
-    ) -> Self {
+    pub fn new(workload: &Workload, seed: Seed, recorder: Recorder<'f>, detail: Detail) -> Self {
         let (config, clients) = (workload.config.clone(), workload.clients.count);
         let mut world =
             Box::new(Simulation::detailed(config, &workload.sim, seed, detail, clients));
@@ -77,7 +72,7 @@ impl<'f> SimulatedRun<'f> {
 
     /// Stops the run if the nodes send more than `most` further messages.
     #[must_use]
-    pub(crate) fn limit_messages(mut self, most: u64) -> Self {
+    pub fn limit_messages(mut self, most: u64) -> Self {
         self.runner.supervision.messages_most = self.runner.world.traffic().messages + most;
         self.runner.world.limit_messages(self.runner.supervision.messages_most);
         self
@@ -85,7 +80,7 @@ impl<'f> SimulatedRun<'f> {
 
     /// Continues until a node has taken a step; without a schedule, to the end. Returns `None` once the clients are
     /// done or the run was stopped.
-    pub(crate) fn step(&mut self, watch: Watch<'_>) -> Result<Option<NodeStep>, RunError> {
+    pub fn step(&mut self, watch: Watch<'_>) -> Result<Option<NodeStep>, RunError> {
         loop {
             // Most steps only concern nodes, and then clients and the nemesis need not be asked again.
             let now = self.runner.world.now();
@@ -112,7 +107,7 @@ impl<'f> SimulatedRun<'f> {
     }
 
     /// Continues with other faults, operations, delays and message orders.
-    pub(crate) fn branch(&mut self, seed: u32) {
+    pub fn branch(&mut self, seed: u32) {
         self.interrupted = None;
         self.branches.push(Branch { step: self.steps, seed });
         self.rng = Seed(self.seed.0 ^ u64::from(seed)).fork("branch");
@@ -126,7 +121,7 @@ impl<'f> SimulatedRun<'f> {
     }
 
     /// Runs to the end, heals all faults, and runs the phases after them.
-    pub(crate) fn finish(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
+    pub fn finish(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
         match self.runner.workload.clone().runbook() {
             Some(steps) => runbook::follow(&mut self.runner, steps, watch)?,
             None if self.runner.workload.is_probe() => {}
@@ -140,30 +135,30 @@ impl<'f> SimulatedRun<'f> {
     }
 
     /// The workload that repeats this run from its seed, without snapshots, and ends with its next operation.
-    pub(crate) fn to_workload(&self) -> RunSpec {
-        let mut workload = RunSpec::clone(&self.runner.workload);
+    pub fn to_workload(&self) -> Workload {
+        let mut workload = Workload::clone(&self.runner.workload);
         workload.schedule.branches.clone_from(&self.branches);
         workload.clients.ops = workload.clients.ops.min(self.runner.clients.ops + 1);
         workload
     }
 
     /// The number of steps so far.
-    pub(crate) fn steps(&self) -> u32 {
+    pub fn steps(&self) -> u32 {
         self.steps
     }
 
     /// The cluster.
-    pub(crate) fn world(&self) -> &Simulation {
+    pub fn world(&self) -> &Simulation {
         &self.runner.world
     }
 
     /// The verdict so far, if the run is checked while it is recorded.
-    pub(crate) fn verdict(&self) -> Option<Verdict> {
+    pub fn verdict(&self) -> Option<Verdict> {
         self.runner.recorder.verdict()
     }
 
     fn draw_priorities(&mut self) {
-        let RunSpec { schedule, sim, .. } = &*self.runner.workload;
+        let Workload { schedule, sim, .. } = &*self.runner.workload;
         if let Some(count) = schedule.change_points {
             self.runner.world.prioritise(count, sim.network.latency.middle(), &mut self.rng);
         }

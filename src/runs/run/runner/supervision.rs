@@ -7,9 +7,9 @@ use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_harness::world::{LiveError, World as _, WorldError};
 
 use super::{AnyWorld, LONG_WAIT, Runner, Watch};
+use crate::evidence::NodeFailure;
 use crate::record::RecordError;
 use crate::run::{Progress, RunError, Stage};
-use crate::timing::NodeFailure;
 
 /// In real time, the longest delay before events are flushed to the history file.
 const FLUSH: Nanos = 50 * MILLISECOND;
@@ -80,7 +80,7 @@ impl<W: AnyWorld> Runner<'_, W> {
     }
 
     pub(super) fn has_node_failed(&self) -> bool {
-        self.evidence.timing.service.store.node_failure.is_some()
+        self.evidence.store.node_failure.is_some()
     }
 
     /// Fails if the world has failed, unless the run outlasts that.
@@ -92,7 +92,7 @@ impl<W: AnyWorld> Runner<'_, W> {
             Some(WorldError::Live(LiveError::Node { node, problem, log }))
                 if self.supervision.outlasts_nodes =>
             {
-                let store = &mut self.evidence.timing.service.store;
+                let store = &mut self.evidence.store;
                 store.node_failure = Some(NodeFailure { node, problem, log });
                 self.supervision.stopped_at.get_or_insert(self.recorder.position());
             }

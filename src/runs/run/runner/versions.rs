@@ -9,9 +9,9 @@ use quorate_harness::object::Values;
 use quorate_harness::promise::{Condition, keeps_acknowledged};
 use quorate_harness::protocol::{Key, NodeSet, Object, Value};
 use quorate_knowledge::databases::live::{Modes, RealCluster};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
-use crate::timing::{BrokenRule, Contradiction, VersionedOp};
+use crate::evidence::{BrokenRule, Contradiction, VersionedOp};
 
 /// How many overwritten versions are remembered, which bounds the memory of a long run. The latest version of each
 /// register is never forgotten.
@@ -30,7 +30,7 @@ struct Rules {
 
 impl Rules {
     /// `None` if the store may lose acknowledged writes, since it then assigns their versions again.
-    fn of(workload: &RunSpec) -> Option<Self> {
+    fn of(workload: &Workload) -> Option<Self> {
         let (registers, condition) = (workload.clients.registers, workload.promise().condition);
         let is_linearizable = condition == Condition::Linearizable;
         // The read mode of a system changes who answers, not how writes are replicated.
@@ -92,7 +92,7 @@ impl Versions {
     }
 
     /// Compares the operation that a worker has completed with the earlier ones on its register.
-    pub(super) fn complete(&mut self, workload: &RunSpec, worker: u32, key: Key, op: VersionedOp) {
+    pub(super) fn complete(&mut self, workload: &Workload, worker: u32, key: Key, op: VersionedOp) {
         let Some(rules) = *self.rules.get_or_init(|| Rules::of(workload)) else { return };
         if let Some((rule, earlier)) = self.contradicted(rules, worker, key, op)
             && self.broken.insert(key)

@@ -4,7 +4,7 @@
 use quorate_harness::client::{Action, Transaction};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
-use quorate_knowledge::workloads::{Expectation, RunSpec};
+use quorate_knowledge::workloads::{Expectation, Workload};
 
 /// Each of these registers is read many times at the end, so on real systems there are at most this many, at least this
 /// far apart, and one for this many acknowledged writes.
@@ -29,7 +29,7 @@ pub(super) struct WrittenOnce {
 
 impl WrittenOnce {
     /// `None` unless clients read their registers at the end, and the system is real or expected to be durable.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         let clients = &workload.clients;
         let object = clients.registers.object;
         let (interval, writes_least) = match workload.real() {

@@ -10,7 +10,6 @@ mod tests;
 
 pub(crate) use crate::cluster::is_loopback;
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::and_more;
 
 use crate::cluster::{Dataset, Deployment, Otherwise, Source, Unknown};
@@ -86,7 +85,7 @@ pub(crate) fn read(files: &[(String, String)]) -> Result<Deployment, String> {
     let mut texts: Vec<(&str, String)> =
         files.iter().map(|(path, text)| (&path[..], file::without_colours(text))).collect();
     // No answer may depend on the order in which the shell lists files.
-    texts.stable_sort();
+    texts.sort();
     texts.dedup();
     let files: Vec<File<'_>> = texts.iter().map(|(path, text)| File::new(path, text)).collect();
     let found = files.iter().map(|file| recognise(*file)).collect::<Result<Vec<_>, _>>()?;
@@ -151,7 +150,7 @@ fn expected() -> String {
     let outputs = DATABASES.iter().filter_map(|database| database.tool_outputs);
     let all = formats().map(|format| (format.system, format.kinds)).chain(outputs);
     let mut kinds: Vec<String> = all.map(|(name, kinds)| format!("\n  {name}: {kinds}")).collect();
-    kinds.stable_sort();
+    kinds.sort();
     format!("expected a deployment as TOML, or one of{}", kinds.concat())
 }
 

@@ -26,9 +26,9 @@ pub type Done = Pending<Result<(), String>>;
 pub type MemberRequest = fn(&Arc<Cluster>, NodeId) -> Done;
 
 /// What every system has.
-pub trait Db: Facts + Guarantees + Health + Clients {}
+pub trait Db: Facts + Guarantees + Health + NewClient {}
 
-impl<T: Facts + Guarantees + Health + Clients> Db for T {}
+impl<T: Facts + Guarantees + Health + NewClient> Db for T {}
 
 /// What a user can choose.
 pub trait Facts: Sync {
@@ -93,7 +93,7 @@ pub trait Health: Sync {
     }
 }
 
-pub trait Clients: Sync {
+pub trait NewClient: Sync {
     /// Creates a client. Each request goes only to the node that it names.
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient;
 }

@@ -186,7 +186,6 @@ pub fn commands_of(kind: &FaultKind) -> Option<[&'static str; 2]> {
 }
 
 impl Address {
-    #[doc(hidden)]
     pub fn of_helper(Helper { name, host, port }: &Helper) -> Self {
         Self { name: name.clone(), host: host.clone(), port: *port }
     }

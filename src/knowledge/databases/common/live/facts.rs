@@ -53,7 +53,6 @@ pub struct Mode {
 
 /// A setting of a system besides its modes, for `--set NAME=VALUE`.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Setting {
     /// Its name in the system.
     pub name: &'static str,
@@ -91,7 +90,6 @@ impl Setting {
         Self { name, values, about, scope: Scope::TestData }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn of(self, scope: Scope) -> Self {
         Self { scope, ..self }

@@ -68,7 +68,6 @@ impl SystemInfo {
     }
 
     /// The installed program that replaces the download.
-    #[doc(hidden)]
     pub fn installed_program(&self) -> Option<&Program> {
         let program = self.download.as_ref()?.instead.as_ref()?;
         program.path().map(|_| program)

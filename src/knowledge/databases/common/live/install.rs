@@ -5,7 +5,6 @@ use std::process::Command;
 use std::{env, fs, io};
 
 use quorate_checker::Cancel;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::world::NotFound;
 
 use super::facts::{Program, SystemInfo};
@@ -87,7 +86,6 @@ impl SystemInfo {
     }
 
     /// Like [`Self::install`]. A stop leaves no partial download.
-    #[doc(hidden)]
     pub fn install_until(&self, cancel: Cancel) -> Result<Found, InstallError> {
         let release = Release::usual(self.name).filter(|_| self.find().is_err());
         let download = self
@@ -112,7 +110,7 @@ impl SystemInfo {
             // The machine may have a Java that fits, but not Debian's package of it.
             packages.extend(self.packages.iter().filter(|package| **package != java::PACKAGE));
         }
-        packages.stable_sort();
+        packages.sort_unstable();
         packages.dedup();
         apt::install(self.name, &packages, cancel)?;
         if let Some(source) = source {

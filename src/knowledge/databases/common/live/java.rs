@@ -6,8 +6,6 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::{env, fs};
 
-use quorate_harness::support::sort::StableSort as _;
-
 use super::{SystemInfo, find, named};
 
 pub(super) const JAVA: &str = "java";
@@ -16,7 +14,6 @@ pub(super) const PACKAGE: &str = "openjdk-17-jre-headless";
 
 impl SystemInfo {
     /// The `java` that starts the system. The user's own build may run on a version that the usual build refuses.
-    #[doc(hidden)]
     pub fn java(&self) -> PathBuf {
         self.fitting_java().unwrap_or_else(|| JAVA.into())
     }
@@ -42,7 +39,7 @@ fn candidates() -> Vec<PathBuf> {
     homes.extend(
         fs::read_dir("/usr/lib/jvm").into_iter().flatten().flatten().map(|entry| entry.path()),
     );
-    homes.stable_sort();
+    homes.sort();
     let homes =
         env::var_os("JAVA_HOME").map(PathBuf::from).into_iter().chain(homes.into_iter().rev());
     find::path(JAVA).into_iter().chain(homes.map(|home| home.join("bin/java"))).collect()

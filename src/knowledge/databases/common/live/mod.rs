@@ -160,14 +160,12 @@ impl Cluster {
     }
 
     /// Its description. A cluster that a user of the library has put together has the defaults.
-    #[doc(hidden)]
     pub fn spec(&self) -> &Arc<ClusterSpec> {
         static DEFAULT: LazyLock<Arc<ClusterSpec>> = LazyLock::new(Arc::default);
         self.nodes.first().and_then(|node| node.access.spec.as_ref()).unwrap_or(&DEFAULT)
     }
 
     /// The program to run in place of a usual one of this system, which is the same unless the spec selects a build.
-    #[doc(hidden)]
     pub fn program(&self, facts: &SystemInfo, usual: impl AsRef<Path>) -> PathBuf {
         let build = Build::of(facts, self.spec()).ok().flatten();
         let own = build.and_then(|build| build.program(facts.name, usual.as_ref()));
@@ -175,7 +173,6 @@ impl Cluster {
     }
 
     /// The folder with the programs or archives of the build that the spec selects; `None` for the usual ones.
-    #[doc(hidden)]
     pub fn build(&self, facts: &SystemInfo) -> Option<PathBuf> {
         Some(Build::of(facts, self.spec()).ok()??.folder().to_owned())
     }
@@ -188,7 +185,6 @@ impl Cluster {
 
 impl Member {
     /// The name of the hosts file of a cluster that Quorate starts. It is beside the directories of the nodes.
-    #[doc(hidden)]
     pub const HOSTS: &str = "hosts";
 
     /// The IP address of the host, in either version.

@@ -1,7 +1,7 @@
 //! Whether a server has the value that it was given. Servers report values in spellings of their own, so only a clear
 //! difference is a mismatch.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::RealCluster;
 use super::facts::Scope;
@@ -107,8 +107,8 @@ fn is_word(text: &str) -> bool {
 
 impl RealCluster {
     /// The settings that the user or a campaign has chosen for one part of the cluster.
-    pub fn settings_in(&self, scope: Scope) -> SortedMap<&str, &str> {
-        let mut chosen = SortedMap::new();
+    pub fn settings_in(&self, scope: Scope) -> BTreeMap<&str, &str> {
+        let mut chosen = BTreeMap::new();
         for setting in self.system.db.settings().iter().filter(|setting| setting.scope == scope) {
             chosen.extend(self.spec.setting(setting.name).map(|value| (setting.name, value)));
         }
@@ -121,13 +121,11 @@ impl RealCluster {
     }
 
     /// Whether the servers of two clusters of a built-in system get the same settings.
-    #[doc(hidden)]
     pub fn has_same_server_settings(&self, other: &Self) -> bool {
         self.settings_in(Scope::Servers) == other.settings_in(Scope::Servers)
     }
 
     /// Names the settings that were not seen to be in effect; `None` if there are none.
-    #[doc(hidden)]
     pub fn unconfirmed_settings(&self) -> Option<String> {
         if self.system.read_back.is_some() {
             let reasons = self.spec.observed.unconfirmed_settings.get()?;

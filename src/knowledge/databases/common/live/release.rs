@@ -63,7 +63,6 @@ const COMPLETE: &str = ".complete";
 
 /// The reason why a build cannot be installed or used.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum BuildError {
     /// The programs are missing, or unfit.
     #[error(transparent)]
@@ -164,7 +163,6 @@ impl Release {
     }
 
     /// Like [`Self::install`]. A stop leaves no partial download.
-    #[doc(hidden)]
     pub fn install_until(&self, cancel: Cancel) -> Result<Found, BuildError> {
         if let (Registry::Maven(..), Some(system)) =
             (&self.product.registry, self.system().and_then(named))

@@ -17,7 +17,6 @@ use crate::cluster::view::host_and_port;
 
 /// What the URLs of a system may have besides nodes and a login.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Dialect {
     /// Its schemes besides the name of the system.
     pub schemes: &'static [&'static str],
@@ -38,7 +37,6 @@ pub struct Dialect {
 
 /// An option in the query of a URL.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct UrlOption {
     /// Its name. Case is ignored.
     pub name: &'static str,
@@ -484,21 +482,18 @@ impl Address {
     }
 
     /// Whether a text is a host name or an IP address.
-    #[doc(hidden)]
     pub fn is_host(text: &str) -> bool {
         !text.is_empty() && !text.starts_with('-') && text.chars().all(is_plain)
             || text.parse::<Ipv6Addr>().is_ok()
     }
 
     /// A text as the name of a node.
-    #[doc(hidden)]
     pub fn plain_name(text: &str) -> String {
         let name = text.replace(|c| !is_plain(c), "-");
         if name.starts_with('-') { format!("0{name}") } else { name }
     }
 
     /// Whether it has a name other than that of its host.
-    #[doc(hidden)]
     pub fn is_named(&self) -> bool {
         self.name != Self::plain_name(&self.host)
     }

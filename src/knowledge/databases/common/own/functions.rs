@@ -1,10 +1,11 @@
 //! What the templates and the client programs of the user call an operation, and what their reads return.
 
+use std::collections::BTreeSet;
+
 use quorate_checker::Datum;
 use quorate_harness::client::{Action, KnownError, Operation, Response};
 use quorate_harness::object::{Call, Returns, register_value};
 use quorate_harness::protocol::{Object, Value};
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::text::warn_once;
 use serde_json::Value as Json;
 
@@ -66,7 +67,7 @@ pub struct Message {
 impl Message {
     /// `None` if the object of these clients has no such operation.
     pub fn of(spec: &ClusterSpec, operation: Operation) -> Option<Self> {
-        if let Some((place, value)) = operation.action.as_own() {
+        if let Action::Own { operation: place, value } = operation.action {
             let name = spec.server.as_ref()?.additions.rule.as_ref()?.operations.get(place)?;
             return Some(Self {
                 name,
@@ -151,7 +152,7 @@ pub fn siblings_in(response: &Response) -> Option<Vec<Value>> {
     let values = all
         .iter()
         .filter_map(|datum| if let Datum::Int(value) = datum { Some(*value) } else { None });
-    Some(values.collect::<SortedSet<_>>().into_iter().collect())
+    Some(values.collect::<BTreeSet<_>>().into_iter().collect())
 }
 
 /// A compare-and-set was rejected without the value that it found.

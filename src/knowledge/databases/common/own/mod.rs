@@ -31,7 +31,7 @@ use crate::cluster::own_server::{OwnServer, ServerInterface};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::Drivers;
 use crate::databases::live::System;
-use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
+use crate::databases::live::capabilities::{Facts, Guarantees, Health, Lifecycle, NewClient};
 
 const FACTS: SystemInfo = SystemInfo {
     name: "server",
@@ -240,7 +240,7 @@ impl Health for Own {
     }
 }
 
-impl Clients for Own {
+impl NewClient for Own {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let server = described(cluster);
         match (&server.interface, protocol_of(server)) {

@@ -8,7 +8,6 @@ use quorate_harness::protocol::promise::Condition;
 use crate::cluster::Replication;
 use crate::cluster::own_server::{Chosen, OwnServer};
 use crate::cluster::spec::ClusterSpec;
-use crate::compat::interned;
 use crate::databases::settings::behaviour::Behaviour;
 use crate::databases::settings::quorum_store::{self, QuorumStore, Repair};
 use crate::databases::settings::registry::described;
@@ -16,6 +15,7 @@ use crate::databases::settings::table::Size;
 use crate::databases::settings::{
     Assumption, DatabaseConfig, DatabaseSetting, DatabaseSettings, Model, System, Value,
 };
+use crate::interned;
 
 /// `None` if the server declares no quorums.
 pub(crate) fn system_of(server: &Arc<OwnServer>) -> Option<&'static System> {
@@ -143,7 +143,6 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
 
 impl DatabaseSettings<'_> {
     /// R and W, if a workload file declares them.
-    #[doc(hidden)]
     pub fn declared_quorums(&self) -> Option<(u16, u16)> {
         self.system.behaviour.server.map(|_| store(self)).map(|store| (store.r, store.w))
     }

@@ -8,7 +8,7 @@ use quorate_harness::protocol::NodeId;
 
 use super::{FACTS, NoClient, declared};
 use crate::cluster::spec::ClusterSpec;
-use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health};
+use crate::databases::live::capabilities::{Facts, Guarantees, Health, NewClient};
 use crate::databases::live::{
     AnyClient, Cluster, Modes, Pending, Removed, Role, System, SystemInfo, TestData,
 };
@@ -41,7 +41,7 @@ impl Health for Tcp {
     }
 }
 
-impl Clients for Tcp {
+impl NewClient for Tcp {
     fn client(&self, _: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(NoClient)
     }

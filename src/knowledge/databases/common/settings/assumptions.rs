@@ -10,7 +10,6 @@ use crate::topology::Topology;
 
 /// Something that an answer about a system depends on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Assumption {
     /// A name that programs can rely on, such as `clocks`.
     pub name: &'static str,
@@ -26,7 +25,6 @@ impl Assumption {
     /// That of the assumption that a tool promotes one of the standbys which are left.
     pub(crate) const FAILOVER: &'static str = "failover";
     /// That no power failure hits writes before they are synced.
-    #[doc(hidden)]
     pub const POWER: &'static str = "power";
 
     /// That no node takes part in a quorum without what it has acknowledged.
@@ -35,7 +33,6 @@ impl Assumption {
     pub(crate) const REPAIRED_FIRST: &'static str =
         "a node that has lost its disk serves no read until it is repaired";
 
-    #[doc(hidden)]
     pub const fn new(name: &'static str, text: &'static str) -> Self {
         Self { name, text, otherwise: None }
     }

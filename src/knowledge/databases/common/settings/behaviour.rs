@@ -9,7 +9,7 @@ use super::{Assumption, DatabaseSetting, DatabaseSettings, System, Value};
 use crate::cluster::Replication;
 use crate::cluster::own_server::OwnServer;
 use crate::cluster::view::View;
-use crate::compat::{self, interned};
+use crate::interned;
 use crate::topology::{Layout, Placement, ReplicaSet, Replicas, Role, Rules, Spread, Topology};
 
 /// Settings by name, as a user gave them.
@@ -260,7 +260,6 @@ impl System {
     }
 
     /// Whether two names, with their values, set the same setting.
-    #[doc(hidden)]
     pub fn is_same_setting(&self, one: &(String, String), other: &(String, String)) -> bool {
         let resolve = |(name, text): &(String, String)| {
             self.resolve(name, text, NODE_COUNT_MAX as u16, &Given::new()).unwrap_or_default()
@@ -274,7 +273,6 @@ impl System {
 
     /// The settings that a name and its value stand for, each as its index and its value. There is none if they have no
     /// effect beside `all`, and there may be several for a mode of `--system`.
-    #[doc(hidden)]
     pub fn resolve(
         &self,
         name: &str,
@@ -338,11 +336,7 @@ impl System {
                 Some(Meaning::NoEffect) => Ok(None),
                 Some(Meaning::Implied(other)) if given(all, &[other]).is_some() => Ok(None),
                 Some(Meaning::Implied(other)) => Err(format!("{name}={text} needs {other}")),
-                // An error names what was given, not what it stands for.
-                None => match compat::database::setting(self.name, n, name, text) {
-                    Some((name, text)) => parse(&name, &text).map_err(|_| problem),
-                    None => Ok(None),
-                },
+                None => Err(problem),
             }
         })
     }
@@ -350,7 +344,6 @@ impl System {
 
 impl DatabaseSettings<'_> {
     /// A sentence for each setting of the servers that is not among these, and has another default than the vendor's.
-    #[doc(hidden)]
     pub fn unusual_defaults(&self, settings: &Given) -> impl Iterator<Item = &'static str> {
         let behaviour = &self.system.behaviour;
         let is_default =
@@ -419,13 +412,11 @@ impl DatabaseSettings<'_> {
     }
 
     /// The fewest nodes that serve a read and a write, for the clients of the first region.
-    #[doc(hidden)]
     pub fn smallest_quorums(&self) -> Option<(usize, usize)> {
         self.smallest(|rules| &rules.reads).zip(self.smallest(|rules| &rules.writes))
     }
 
     /// The fewest nodes that have a write when it is acknowledged.
-    #[doc(hidden)]
     pub fn fewest_holders(&self) -> Option<usize> {
         self.smallest(|rules| &rules.holders)
     }

@@ -230,7 +230,6 @@ impl DatabaseSettings<'_> {
     }
 
     /// The simulated cluster that models these settings; fails if they contradict each other.
-    #[doc(hidden)]
     pub fn model(&self) -> Result<Model, String> {
         let fault = |problem| format!("{}: {problem}", self.system.name);
         let mut model = (self.system.translate)(self).map_err(fault)?;

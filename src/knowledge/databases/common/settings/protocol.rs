@@ -7,7 +7,7 @@ use quorate_harness::quorum::{Formula, Rule};
 use super::behaviour::Behaviour;
 use super::table::Size;
 use super::{DatabaseSettings, Model, System, registry};
-use crate::compat::interned;
+use crate::interned;
 use crate::topology::{Replicas, Rules};
 
 pub(crate) fn system_of(config: &Configuration, title: &str) -> &'static System {

@@ -120,7 +120,6 @@ impl fmt::Display for PlainStore {
 
 impl DatabaseSettings<'_> {
     /// The store that plain quorums stand for; `None` for any other system.
-    #[doc(hidden)]
     pub fn plain_store(&self) -> Option<PlainStore> {
         let behaviour = &self.system.behaviour;
         let properties = behaviour.store.filter(|_| behaviour.server.is_none())?(self);

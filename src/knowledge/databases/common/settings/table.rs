@@ -24,13 +24,11 @@ pub struct System {
     /// Translates the settings to a cluster; fails if they contradict each other.
     pub(crate) translate: fn(&DatabaseSettings<'_>) -> Result<Model, String>,
     /// Its own rule, and what else no simulation tells.
-    #[doc(hidden)]
     pub behaviour: Behaviour,
 }
 
 impl System {
     /// The setting with this name, either as an option or in the system.
-    #[doc(hidden)]
     pub fn setting(&self, name: &str) -> Option<&'static DatabaseSetting> {
         self.settings.iter().find(|setting| setting.is_called(name))
     }
@@ -129,7 +127,6 @@ impl DatabaseSetting {
     }
 
     /// Its default for a number of replicas.
-    #[doc(hidden)]
     pub fn default_for(&self, n: u16) -> Value {
         match (self.default)(n) {
             Value::FIRST_WORD if self.counts == Counts::No => Value::Word(self.words[0]),
@@ -211,7 +208,6 @@ impl DatabaseSetting {
     }
 
     /// Describes a change to this value, as the system writes it, or as an option if the value stands alone.
-    #[doc(hidden)]
     pub fn change(&self, value: Value) -> String {
         match value {
             Value::Word("off") if self.is_flag() => match self.written.strip_suffix("=true") {
@@ -307,7 +303,6 @@ impl DatabaseSettings<'_> {
     }
 
     /// The number of replicas that a level requires: a number, or a word of Dynamo and its descendants.
-    #[doc(hidden)]
     pub fn quorum(&self, setting: &DatabaseSetting) -> Result<u16, String> {
         let n = self.n();
         let count = match self.of(setting) {
@@ -368,7 +363,6 @@ impl DatabaseSettings<'_> {
 
     /// What a level stands for that [`Self::settings`] shows as a single word, such as
     /// ` reads`. Empty for a pair such as `ONE/ALL`.
-    #[doc(hidden)]
     pub fn levels_in_words(&self) -> String {
         if self.has_shared_clock() {
             return " (one shared clock)".to_owned();
@@ -413,7 +407,6 @@ impl DatabaseSettings<'_> {
     }
 
     /// The number of replicas as users of the system state it, such as `RF 3` or `5 nodes`.
-    #[doc(hidden)]
     pub fn size(&self) -> String {
         match self.system.size {
             Size::ReplicationFactor => format!("RF {}", self.replicas),

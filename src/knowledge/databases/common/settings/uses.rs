@@ -44,7 +44,6 @@ impl System {
 
 impl DatabaseSettings<'_> {
     /// The uses of the setting at this place of the table.
-    #[doc(hidden)]
     pub fn uses(&self, place: usize) -> Uses {
         let behaviour = &self.system.behaviour;
         match behaviour.server {
@@ -61,7 +60,6 @@ impl DatabaseSettings<'_> {
     }
 
     /// The settings that a method does not model. Its model stands for the defaults, so these do not count.
-    #[doc(hidden)]
     pub fn omissions(&self, method: Method) -> Vec<Omission> {
         let mut all = Vec::new();
         for (place, (setting, value)) in self.system.settings.iter().zip(&self.values).enumerate() {
@@ -73,7 +71,6 @@ impl DatabaseSettings<'_> {
     }
 
     /// Why the simulator's figures are not those of these settings, as a clause.
-    #[doc(hidden)]
     pub fn untimed(&self, has_faults: bool) -> Option<&'static str> {
         let spoils =
             |bearing| bearing == Bearing::Latency || has_faults && bearing == Bearing::Availability;

@@ -2,7 +2,6 @@
 //!
 //! Each key of the driver is evaluated, harmless, or an unknown.
 
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::wording::list;
 
 use super::transactions;
@@ -241,7 +240,7 @@ pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> 
     let regions = deployment.topology.zones(Domain::Region).names;
     let mut known: Vec<&str> =
         deployment.topology.nodes.iter().map(|node| node.region.as_str()).collect();
-    known.stable_sort();
+    known.sort_unstable();
     known.dedup();
     let fits = |group: &Group<'_>| {
         group

@@ -1,7 +1,6 @@
 //! Brokers and controllers in the images of Apache, Bitnami, Confluent and others, which take settings from variables.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
@@ -124,7 +123,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             .or(setting(process, "controller.quorum.bootstrap.servers"))
             .or(setting(process, "zookeeper.connect"));
         let mut hosts: Vec<String> = list.text().split(',').map(|it| host(it).to_owned()).collect();
-        hosts.stable_sort();
+        hosts.sort();
         if process.shares_host {
             return list.text().split(',').min().unwrap_or_default().to_owned();
         }
@@ -135,7 +134,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             + list.text().split_once('/').map_or("", |(_, root)| root)
     };
     let cluster = |mut all: Vec<&Process>| {
-        all.stable_sort_by_key(|it| !roles(it).contains(&Role::Voter));
+        all.sort_by_key(|it| !roles(it).contains(&Role::Voter));
         let connect = setting(all[0], "zookeeper.connect");
         let ensemble =
             connect.exists().then(|| ensemble_at(repository, all[0], connect.text())).flatten();
@@ -314,7 +313,7 @@ fn keep_voters(nodes: &mut Vec<Node>, servers: &[&Process]) {
     };
     let mut controllers: Vec<usize> =
         (0..nodes.len()).filter(|place| nodes[*place].is(Role::Controller)).collect();
-    controllers.stable_sort_by_key(|place| !is_listed(&nodes[*place]));
+    controllers.sort_by_key(|place| !is_listed(&nodes[*place]));
     for (rank, place) in controllers.iter().enumerate() {
         nodes[*place].roles.retain(|role| *role != Role::Controller || rank < voters.len());
         nodes[*place].origins.role = list.origin();
@@ -395,9 +394,9 @@ fn topics(repository: &Repository, servers: &[&Process]) -> Vec<Topic> {
             all.push(topic);
         }
     }
-    let mut names = SortedSet::new();
+    let mut names = BTreeSet::new();
     // A script that a container mounts is read twice.
-    let mut lines = SortedSet::new();
+    let mut lines = BTreeSet::new();
     all.retain(|topic| {
         !topic.name.starts_with("topics of")
             || lines.insert((topic.replicas.path.clone(), topic.replicas.line))

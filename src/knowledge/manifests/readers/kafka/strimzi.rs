@@ -1,6 +1,6 @@
 //! Strimzi's resources `Kafka`, `KafkaNodePool` and `KafkaTopic`.
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
@@ -31,8 +31,8 @@ fn variant(object: &Tree) -> Option<&str> {
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     let [all, pools, topics] = ["Kafka", "KafkaNodePool", "KafkaTopic"]
         .map(|kind| repository.take(kind, &["kafka.strimzi.io"]));
-    let (mut parts, mut orphans) = (vec![Vec::new(); all.len()], SortedMap::<_, Vec<&Tree>>::new());
-    let files: SortedSet<&str> = pools.iter().chain(&topics).map(|it| stem(it)).collect();
+    let (mut parts, mut orphans) = (vec![Vec::new(); all.len()], BTreeMap::<_, Vec<&Tree>>::new());
+    let files: BTreeSet<&str> = pools.iter().chain(&topics).map(|it| stem(it)).collect();
     for part in pools.into_iter().chain(topics) {
         let (name, is_pool) = (cluster_of(part), part.get("kind").is("KafkaNodePool"));
         let fits = |(_, kafka): &(usize, &&Tree)| {

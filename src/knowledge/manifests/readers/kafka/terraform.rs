@@ -1,6 +1,6 @@
 //! Amazon MSK and topics in Terraform.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
@@ -55,7 +55,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     };
     let all: Vec<&Resource> = repository.resources.iter().filter(is_cluster).collect();
     let (mut own, mut orphans) =
-        (vec![Vec::new(); all.len()], SortedMap::<_, (&Resource, Vec<Topic>)>::new());
+        (vec![Vec::new(); all.len()], BTreeMap::<_, (&Resource, Vec<Topic>)>::new());
     for (resource, topic) in repository.resources.iter().filter_map(|it| Some((it, topic(it)?))) {
         repository.mark(&resource.body);
         let is_of_msk = ["kafka_topic", "aws_msk_topic"].contains(&&*resource.kind);

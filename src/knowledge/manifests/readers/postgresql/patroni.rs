@@ -1,6 +1,6 @@
 //! Patroni: its files and its containers.
 
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::patronictl;
 use crate::cluster::{Deployment, Unknown};
@@ -53,7 +53,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     });
     let mut all: Vec<Cluster> =
         groups.iter().map(|servers| in_containers(repository, servers)).collect();
-    let mut files = SortedMap::<_, Vec<&Tree>>::new();
+    let mut files = BTreeMap::<_, Vec<&Tree>>::new();
     for document in repository
         .documents
         .iter()

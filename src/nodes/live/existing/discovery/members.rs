@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use quorate_harness::protocol::NODE_COUNT_MAX;
 use quorate_harness::support::time::Nanos;
-use quorate_harness::updated;
 use quorate_harness::world::LiveError;
 use quorate_knowledge::cluster::spec::ClusterSpec;
 use quorate_knowledge::cluster::view::{Discovered, Peer, View};
@@ -216,13 +215,7 @@ impl Search<'_> {
         let nodes: Vec<Node> = tested.iter().map(|place| node_at(*place)).collect();
         let unlisted = tested.iter().filter(|place| **place >= listed);
         let unlisted: Vec<String> = unlisted.map(|place| node_at(*place).name).collect();
-        let mut discovered = updated!(Discovered {
-            left_out,
-            unlisted,
-            views: views.collect(),
-            merged,
-            ..Discovered::default()
-        });
+        let mut discovered = Discovered { left_out, unlisted, views: views.collect(), merged };
         note_versions(&mut discovered);
         self.data.conclude(&mut discovered).map_err(refused)?;
         let addresses = tested.iter().zip(&nodes);

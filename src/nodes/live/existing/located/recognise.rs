@@ -1,8 +1,7 @@
 //! Tells from their processes which containers are the nodes of a database, and which are its helpers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::list;
 use quorate_knowledge::cluster::site::Helper;
 use quorate_knowledge::databases::HelperKind;
@@ -23,7 +22,7 @@ pub(super) struct Container {
     /// Its first address; empty if it has none, as in the network of the host.
     pub(super) ip: String,
     /// The host and the port at which each of its TCP ports is published.
-    pub(super) published: SortedMap<u16, (String, u16)>,
+    pub(super) published: BTreeMap<u16, (String, u16)>,
     /// The words in the command lines of its processes, and the variables that are [about roles](is_about_roles).
     pub(super) words: Vec<String>,
 }
@@ -59,16 +58,16 @@ pub(super) struct Recognised {
 pub(super) struct Stopped {
     pub(super) all: Vec<Container>,
     /// The names of those that the URL names, or else that are made like a node.
-    pub(super) nodes: SortedSet<String>,
+    pub(super) nodes: BTreeSet<String>,
     /// The names of those that are made like a helper with the protocol of the database.
-    pub(super) helpers: SortedSet<String>,
+    pub(super) helpers: BTreeSet<String>,
 }
 
 impl Stopped {
     fn among(containers: &[Container], given: Option<&Existing>, server: Option<&System>) -> Self {
         let all: Vec<Container> =
             containers.iter().filter(|one| !one.is_running).cloned().collect();
-        let (mut nodes, mut helpers) = (SortedSet::new(), SortedSet::new());
+        let (mut nodes, mut helpers) = (BTreeSet::new(), BTreeSet::new());
         for container in &all {
             let twin =
                 containers.iter().find(|other| other.is_running && other.is_made_like(container));

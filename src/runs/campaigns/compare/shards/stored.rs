@@ -5,12 +5,12 @@ use std::path::Path;
 use anyhow::{Context as _, Error, Result, ensure};
 use quorate_harness::generator::Shape;
 use quorate_harness::quorum::Zone;
-use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_knowledge::cluster::snapshot::Snapshot;
 use quorate_knowledge::databases::live::{Existing, named};
 use quorate_knowledge::workloads::{File, Target};
+use quorate_stored::comparison::SHARD as FORMAT;
 use rand::RngExt as _;
 use serde::{Deserialize, Serialize};
 
@@ -21,9 +21,6 @@ use crate::campaigns::compare::{
 use crate::store;
 
 const FILE: &str = "comparison.json";
-/// Version 2 counts new-old inversions apart from stale reads.
-const FORMAT: Format =
-    Format { name: "a shard of a comparison", version: 2, earlier: &[(1, |_, _| Ok(()))] };
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ShardRun {
@@ -153,7 +150,7 @@ impl StoredRow {
         Self {
             label: row.label.clone(),
             guarantee,
-            workload: store::workload_file::text(&workload, None),
+            workload: store::workload_file::fields(&workload),
             name: workload.name,
         }
     }
@@ -248,7 +245,7 @@ impl StoredShard {
         self.cluster.clone().restore(existing.real.spec_mut());
         let mut file = File::parse(Path::new(FILE), &stored.workload)?;
         file.use_discovered(existing);
-        let mut workload = file.to_spec()?;
+        let mut workload = file.resolve_to_run()?;
         workload.name.clone_from(&stored.name);
         let clients =
             &mut workload.target.real_mut().context("a row has no database")?.spec_mut().clients;

@@ -1,9 +1,9 @@
 //! Arranges the rows of a comparison by their read and write quorums.
 
+use std::collections::BTreeMap;
+
 use quorate_harness::promise::reads_meet_writes;
 use quorate_harness::protocol::{Configuration, Ring, Setting};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_knowledge::databases::settings::table::Counts;
 
 use super::Compared;
@@ -16,7 +16,7 @@ pub struct Grid {
     pub name: String,
     pub reads: Vec<String>,
     pub writes: Vec<String>,
-    cells: SortedMap<[usize; 2], GridCell>,
+    cells: BTreeMap<[usize; 2], GridCell>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -107,9 +107,7 @@ impl Grid {
         let own = || all.iter().enumerate().filter(|(_, position)| position.grid == name);
         let [reads, writes] = [0, 1].map(|axis| {
             let mut levels: Vec<&Position> = own().map(|(_, position)| position).collect();
-            levels.stable_sort_by_key(|it| {
-                (it.levels[axis].0.ends_with("SERIAL"), it.levels[axis].1)
-            });
+            levels.sort_by_key(|it| (it.levels[axis].0.ends_with("SERIAL"), it.levels[axis].1));
             let mut names = Vec::new();
             for (name, _) in levels.iter().map(|position| &position.levels[axis]) {
                 if !names.contains(name) {
@@ -118,7 +116,7 @@ impl Grid {
             }
             names
         });
-        let mut cells = SortedMap::new();
+        let mut cells = BTreeMap::new();
         for (row, Position { levels: [(read, _), (write, _)], overlaps, .. }) in own() {
             let place = [
                 reads.iter().position(|it| it == read)?,

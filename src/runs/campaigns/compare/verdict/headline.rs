@@ -30,8 +30,7 @@ impl Compared<'_> {
             && self.regressions.is_none()
             && !self.results.points.iter().any(|point| point.is_borne(objective))
         {
-            // Alone, --max-latency only looks for the highest rate, and scripts rely on its exit code.
-            return Headline::violated("No configuration meets the limit on latency", true);
+            return Headline::violated("No configuration meets the limit on latency", false);
         }
         if let Some(open) = choice.open_question().filter(|_| self.regressions.is_none()) {
             return Headline::inconclusive(open);

@@ -7,7 +7,7 @@ mod headline;
 mod names;
 mod regressions;
 
-pub use baseline::{Baseline, FORMAT};
+pub use baseline::Baseline;
 pub use choice::{Choice, reasons};
 pub use grid::{Grid, GridCell};
 pub use names::{Group, database, full_name, row_name};
@@ -15,7 +15,7 @@ pub use regressions::{Gated, Regressions, change, value};
 
 use quorate_harness::support::wording::{millis_in_table, percent_in_table};
 
-use super::{Benchmark, ClientStats, Comparison, ComparisonPlan, Point, Results, Row, Times};
+use super::{Benchmark, ClientStats, Point, Results, Row, Times};
 
 /// Selects the latencies of reads, or of writes.
 pub type Of = fn(&ClientStats) -> &Times;
@@ -42,21 +42,6 @@ pub struct Provenance {
 }
 
 impl Compared<'_> {
-    /// Calls `report` with a comparison of the library.
-    pub fn with<T>(
-        question: &ComparisonPlan,
-        comparison: &Comparison,
-        report: impl FnOnce(Compared<'_>) -> T,
-    ) -> T {
-        let plan = Benchmark::from(question);
-        report(Compared {
-            plan: &plan,
-            results: &comparison.results(&plan),
-            regressions: None,
-            provenance: None,
-        })
-    }
-
     /// The points of these whose times are those of their settings.
     pub fn timed<'p>(&self, mut points: Vec<&'p Point>) -> Vec<&'p Point> {
         points.retain(|point| self.row(point).untimed.is_none());

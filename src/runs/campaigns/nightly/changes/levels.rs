@@ -1,7 +1,8 @@
 //! The changes in what a workload guarantees, and in the faults that it tests. Chance plays no part in them.
 
+use std::collections::BTreeSet;
+
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_knowledge::guarantee::Consistency;
 
 use super::super::profile::{condition_named, conditions};
@@ -179,7 +180,7 @@ pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
             tell: &|direction, before, now| moved("the measured quorums", direction, before, now),
         },
     ];
-    let kinds: SortedSet<&String> =
+    let kinds: BTreeSet<&String> =
         history.visits().flat_map(|visit| visit.workload.faults.keys()).collect();
     let mut fault_levels = Vec::new();
     for kind in kinds {

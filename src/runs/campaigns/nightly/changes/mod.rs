@@ -10,8 +10,8 @@ mod metrics;
 mod tests;
 mod undone;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use quorate_harness::support::wording::abridged;
 use quorate_knowledge::workloads::{POWER_FAILURE, slug};
 use serde::{Deserialize, Serialize};
@@ -147,7 +147,7 @@ pub(super) fn compare(night: &mut Night, earlier: &[Night], known: Option<&Known
     }
     changes.extend(earlier.last().and_then(|last| dropped_workloads(night, last)));
     // The sort is stable, so a weaker guarantee stays before its consequences.
-    changes.stable_sort_by_key(|change| (!change.is_open(), change.direction));
+    changes.sort_by_key(|change| (!change.is_open(), change.direction));
     night.changes = changes;
 }
 
@@ -263,7 +263,7 @@ impl<'n> History<'n> {
         let mut all = Vec::new();
         if let Some((old, new)) = old.profile.as_ref().zip(new.profile.as_ref()) {
             let [old, new] = [old, new].map(Profile::comparable_settings);
-            let names: SortedSet<&String> = old.keys().chain(new.keys()).collect();
+            let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
             for name in names {
                 let [before, now] = [&old, &new]
                     .map(|settings| settings.get(name).map_or("its default", String::as_str));

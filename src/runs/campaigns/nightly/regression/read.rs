@@ -6,7 +6,7 @@ use anyhow::{Context, Error, Result, ensure};
 use quorate_checker::{Anomaly, Assessment};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
-use quorate_knowledge::workloads::{Aspect, Caveats, Expectation, File, RunSpec, slug};
+use quorate_knowledge::workloads::{Aspect, Caveats, Expectation, File, Workload, slug};
 
 use super::{Regression, RegressionTest, Regressions};
 use crate::campaigns::nightly::saved::{Record, Saved, without_bug};
@@ -81,7 +81,7 @@ fn was_finding(path: &Path, text: &str) -> bool {
 
 /// Today's workload for a finding that failed with this expectation. `promise` may allow a loss, so a finding under
 /// `durable` could never fail with it.
-fn asking_for(current: &RunSpec, expect: &str) -> RunSpec {
+fn asking_for(current: &Workload, expect: &str) -> Workload {
     let mut current = current.clone();
     if expect == Expectation::DURABLE.name() && current.expect == Expectation::Promise {
         (current.expect, current.clients.final_reads) = (Expectation::DURABLE, true);
@@ -92,7 +92,7 @@ fn asking_for(current: &RunSpec, expect: &str) -> RunSpec {
 impl RegressionTest {
     /// Reads a file, or the files in a folder. A finding of one of these `workloads` gets that one's cluster. One bad
     /// file in a folder does not keep the others from running.
-    pub fn read_all(path: &Path, workloads: &[RunSpec]) -> Result<Tests> {
+    pub fn read_all(path: &Path, workloads: &[Workload]) -> Result<Tests> {
         if path.is_dir() {
             return Self::read_each(&toml_files(path)?, workloads);
         }
@@ -100,7 +100,7 @@ impl RegressionTest {
     }
 
     /// Reads only the findings of these workloads in the folder of an archive.
-    pub fn read_of(dir: &Path, workloads: &[RunSpec]) -> Result<Tests> {
+    pub fn read_of(dir: &Path, workloads: &[Workload]) -> Result<Tests> {
         let is_of = |path: &PathBuf| match Saved::read(path) {
             Ok(saved) => workloads.iter().any(|it| it.name == saved.finding.signature.workload),
             // An identifier starts with its workload.
@@ -112,7 +112,7 @@ impl RegressionTest {
         Ok(tests)
     }
 
-    fn read_each(paths: &[PathBuf], workloads: &[RunSpec]) -> Result<Tests> {
+    fn read_each(paths: &[PathBuf], workloads: &[Workload]) -> Result<Tests> {
         let mut tests = Tests::default();
         for path in paths {
             match or_damage(Self::read(path, workloads))? {
@@ -136,10 +136,10 @@ impl RegressionTest {
         if record.quick.is_empty() || self.lacks_saved_run || self.workload.target.is_existing() {
             return Ok(());
         }
-        let around = File::parse(&self.path, &record.quick).and_then(|file| file.to_spec());
+        let around = File::parse(&self.path, &record.quick).and_then(|file| file.resolve_to_run());
         let around =
             around.with_context(|| format!("{}: `quick` in [finding]", self.path.display()))?;
-        let mut workload = RunSpec { nemesis: around.nemesis, ..self.workload.clone() };
+        let mut workload = Workload { nemesis: around.nemesis, ..self.workload.clone() };
         workload.clients.time_limit = around.clients.time_limit;
         if workload.check().is_ok() {
             // The repeats were those of the other workload.
@@ -148,17 +148,17 @@ impl RegressionTest {
         Ok(())
     }
 
-    fn read(path: &Path, workloads: &[RunSpec]) -> Result<Self> {
+    fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {
         let TestFile { file, saved } = TestFile::read(path)?;
         let seed = file.seed();
         let record = saved.as_ref().map(|saved| &saved.finding);
         let current = record.and_then(|record| current_workload(record, &file, workloads));
         let (saved_run, search) = saved_run_and_search(file, record)?;
         let mut lacks_saved_run = false;
-        let campaign = current.clone().map_or_else(|| search.to_spec(), Ok)?;
+        let campaign = current.clone().map_or_else(|| search.resolve_to_run(), Ok)?;
         let (exact, workload) = match &current {
             None => {
-                let exact = saved_run.to_spec()?;
+                let exact = saved_run.resolve_to_run()?;
                 (Some(exact.clone()), if exact.is_real() { exact } else { campaign.clone() })
             }
             // What a cluster that already runs may be subjected to is the user's decision of today.
@@ -166,11 +166,12 @@ impl RegressionTest {
             Some(current) => {
                 let exact = on_cluster_of(current, path, &saved_run);
                 lacks_saved_run = exact.is_none();
-                let real = exact.clone().filter(RunSpec::is_real);
+                let real = exact.clone().filter(Workload::is_real);
                 (exact, real.unwrap_or_else(|| current.clone()))
             }
         };
-        let expecting = |workload: RunSpec| RunSpec { expect: without_bug(&workload), ..workload };
+        let expecting =
+            |workload: Workload| Workload { expect: without_bug(&workload), ..workload };
         let exact = exact.and_then(|exact| {
             let seed = seed.or(exact.script.as_ref().map(|_| Seed(0)))?;
             Some((expecting(exact), seed))
@@ -196,7 +197,7 @@ impl RegressionTest {
 }
 
 /// The workload from which runs with other faults are drawn; `None` unless Quorate starts real nodes, and has faults for them.
-fn with_other_faults(mut campaign: RunSpec) -> Option<RunSpec> {
+fn with_other_faults(mut campaign: Workload) -> Option<Workload> {
     if !campaign.is_real() || campaign.existing().is_some() {
         return None;
     }
@@ -243,7 +244,7 @@ impl TestFile {
 
 /// Today's version of the workload in which a finding in this file was found, if it has the same kind of nodes.
 /// That a simulated cluster passes says nothing about a program of the same name.
-fn current_workload(record: &Record, file: &File, workloads: &[RunSpec]) -> Option<RunSpec> {
+fn current_workload(record: &Record, file: &File, workloads: &[Workload]) -> Option<Workload> {
     let named = workloads.iter().find(|one| one.name == record.signature.workload)?;
     let current = asking_for(named, &record.expect);
     file.has_nodes_like(&current).then_some(current)
@@ -263,7 +264,7 @@ fn saved_run_and_search(mut saved_run: File, record: Option<&Record>) -> Result<
 }
 
 /// The run that failed, on the cluster of today's workload. Warns and returns `None` if it does not fit that cluster.
-fn on_cluster_of(current: &RunSpec, path: &Path, saved_run: &File) -> Option<RunSpec> {
+fn on_cluster_of(current: &Workload, path: &Path, saved_run: &File) -> Option<Workload> {
     let resolved = saved_run.on_cluster_of(current).inspect_err(|error| {
         warn_once(&format!(
             "the saved run of {} does not fit the cluster of {} any more, so the test only has new runs: {error:#}",

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::KeyProof;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::LogLine;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use crate::evidence::ReplicaComparison;
 use crate::life::Checked;
-use crate::timing::ReplicaComparison;
 
 #[derive(Debug, Default)]
 pub(super) struct Affected {
@@ -53,7 +53,7 @@ pub(super) struct Fate {
 
 impl Event {
     /// Such as `5 (version 17)`.
-    pub(super) fn content(&self, workload: &RunSpec) -> String {
+    pub(super) fn content(&self, workload: &Workload) -> String {
         let value = if self.f == "cas" { &self.value[1] } else { &self.value };
         match self.version {
             _ if value.is_null() => {
@@ -66,12 +66,9 @@ impl Event {
 }
 
 impl Affected {
-    pub(super) fn of(workload: &RunSpec, Checked { judged, timing, .. }: &Checked) -> Self {
-        let (mut keys, store, condition) = (
-            BTreeMap::<u64, BTreeSet<u32>>::new(),
-            &timing.service.store,
-            judged.promise.condition,
-        );
+    pub(super) fn of(workload: &Workload, Checked { judged, evidence, .. }: &Checked) -> Self {
+        let (mut keys, store, condition) =
+            (BTreeMap::<u64, BTreeSet<u32>>::new(), evidence, judged.promise.condition);
         let is_forbidden = |anomaly| {
             condition == Condition::Linearizable
                 || condition.forbids(anomaly)

@@ -1,12 +1,11 @@
 //! The faults that came before each finding of a real run. A run goes on after a violation, and later faults cannot have caused it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::{Anomaly, KeyProof};
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use serde::Deserialize;
 
 use crate::life::Checked;
@@ -19,20 +18,20 @@ struct FaultEvent {
 }
 
 /// For each anomaly, the position in the history at which its earliest counterexample is complete.
-pub(super) fn positions(Checked { judged, timing, .. }: &Checked) -> SortedMap<String, u32> {
-    let mut of_keys = SortedMap::new();
+pub(super) fn positions(Checked { judged, evidence, .. }: &Checked) -> BTreeMap<String, u32> {
+    let mut of_keys = BTreeMap::new();
     for proved in &judged.certificate.keys {
         if let KeyProof::Invalid { until, .. } = proved.proof {
             of_keys.insert(proved.key.to_string(), until);
         }
     }
-    let mut positions = SortedMap::<String, u32>::new();
+    let mut positions = BTreeMap::<String, u32>::new();
     for violation in &judged.violations {
         let until = of_keys.get(&violation.key).copied().unwrap_or(u32::MAX);
         let earliest = positions.entry(violation.anomaly.name().to_owned()).or_insert(until);
         *earliest = until.min(*earliest);
     }
-    if let Some(first) = timing.service.store.contradictions.first() {
+    if let Some(first) = evidence.contradictions.first() {
         positions.insert(Anomaly::VersionOrder.name().to_owned(), first.ops[1].ret);
     }
     positions
@@ -40,9 +39,9 @@ pub(super) fn positions(Checked { judged, timing, .. }: &Checked) -> SortedMap<S
 
 /// When the first counterexample of these findings was complete; `None` if none of them has one.
 pub(super) fn failed_at(
-    workload: &RunSpec,
+    workload: &Workload,
     findings: &[&str],
-    positions: &SortedMap<String, u32>,
+    positions: &BTreeMap<String, u32>,
     mut history: impl Iterator<Item = String>,
 ) -> Option<Nanos> {
     // A key stops being linearizable at its first stale read, which a weaker guarantee allows.
@@ -58,12 +57,12 @@ pub(super) fn failed_at(
 
 /// For each finding, the kinds of faults that began before it. One without a position, such as a crash, ended its run.
 pub(super) fn faults_before(
-    workload: &RunSpec,
+    workload: &Workload,
     findings: &[String],
-    positions: &SortedMap<String, u32>,
+    positions: &BTreeMap<String, u32>,
     history: impl Iterator<Item = String>,
-) -> SortedMap<String, BTreeSet<String>> {
-    let mut began = SortedMap::new();
+) -> BTreeMap<String, BTreeSet<String>> {
+    let mut began = BTreeMap::new();
     for line in history.filter(|line| line.contains("\"process\":\"nemesis\"")) {
         let Ok(event) = serde_json::from_str::<FaultEvent>(&line) else { continue };
         if let Some(fault) = workload.faults().find(|fault| fault.kind.events.contains(&&*event.f))

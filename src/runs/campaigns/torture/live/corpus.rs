@@ -1,17 +1,15 @@
 //! The schedules that are worth varying: those that found something, and those that reached what no other run has.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use quorate_harness::support::format::Format;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
+use quorate_stored::campaign::SCHEDULES as FORMAT;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
 use super::coverage::Coverage;
 use super::episodes::Ledger;
@@ -20,11 +18,6 @@ use crate::experiments::MeasuredQuorums;
 use crate::store::replace;
 
 const FILE: &str = "schedules.json";
-const FORMAT: Format = Format {
-    name: "the schedules of a campaign",
-    version: 3,
-    earlier: &[(1, |_, _| Ok(())), (2, forget_confirmations)],
-};
 /// The first runs give every activity its turn.
 const FRESH_RUNS: u64 = super::episodes::CYCLE;
 const KEPT_MAX: usize = 200;
@@ -33,19 +26,6 @@ const MUTATIONS_MAX: usize = 8;
 const TEMPLATE_WEIGHT: usize = 30;
 /// A new finding counts like ten new templates.
 const FINDING_WEIGHT: usize = 10 * TEMPLATE_WEIGHT;
-
-/// Version 2 also confirmed an episode whose fault had come before its activity.
-#[expect(clippy::unnecessary_wraps, reason = "every migration has this type")]
-fn forget_confirmations(document: &mut Json, _: &Path) -> Result<()> {
-    let workloads =
-        document["workloads"].as_object_mut().into_iter().flat_map(|all| all.values_mut());
-    for records in
-        workloads.filter_map(|corpus| corpus.pointer_mut("/episodes/records")?.as_object_mut())
-    {
-        records.retain(|_, record| record["is_confirmed"] != true);
-    }
-    Ok(())
-}
 
 /// How to draw a run. It is drawn again for each campaign, so it never has a fault or a setting that today's options exclude.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,7 +116,7 @@ impl Corpus {
             Some(_) => {}
             None => self.kept.push(new),
         }
-        self.kept.stable_sort_by(|one, other| other.weight().total_cmp(&one.weight()));
+        self.kept.sort_by(|one, other| other.weight().total_cmp(&one.weight()));
         self.kept.truncate(KEPT_MAX);
     }
 
@@ -158,7 +138,7 @@ impl Corpus {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Schedules {
     version: u32,
-    workloads: SortedMap<String, Corpus>,
+    workloads: BTreeMap<String, Corpus>,
 }
 
 impl Schedules {

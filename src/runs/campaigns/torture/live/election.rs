@@ -5,13 +5,13 @@ use std::path::Path;
 
 use anyhow::Result;
 use quorate_harness::client::{Action, Operation, Response};
-use quorate_harness::nemesis::{Change, FaultKind, FaultSchedule};
+use quorate_harness::nemesis::{FaultAction, FaultKind, FaultSchedule};
 use quorate_harness::protocol::{NodeId, Object, Value};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::{notify_once, warn_once};
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use quorate_harness::world::{LiveError, World, WorldKind};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::RunPaths;
 
 use super::LiveCampaign;
@@ -39,7 +39,7 @@ impl Election {
     }
 
     /// Makes the faults of a variant long and rare enough for an election and some service after each.
-    pub(super) fn pace(self, mut variant: RunSpec) -> RunSpec {
+    pub(super) fn pace(self, mut variant: Workload) -> Workload {
         if self.slowness() == 1 {
             return variant;
         }
@@ -67,7 +67,7 @@ impl LiveCampaign {
     /// Starts a cluster in `dir` to measure its election, unless Quorate knows the system or no fault needs that.
     pub(in crate::campaigns) fn measure_election(
         &self,
-        base: &RunSpec,
+        base: &Workload,
         dir: &Path,
     ) -> Result<Election> {
         let is_ours =
@@ -80,7 +80,7 @@ impl LiveCampaign {
         {
             return Ok(Election::default());
         }
-        let mut workload = RunSpec { nemesis: Vec::new(), ..base.clone() };
+        let mut workload = Workload { nemesis: Vec::new(), ..base.clone() };
         workload.clients.count = CLIENTS;
         let paths =
             RunPaths { cancel: self.cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };
@@ -142,11 +142,11 @@ impl Writer<'_> {
         }
         for paused in 0..self.n {
             self.until_written(&all)?;
-            self.world.apply(&Change::Pause(vec![paused]));
+            self.world.apply(&FaultAction::Pause(vec![paused]));
             let stall = self.until_written(
                 &all.iter().copied().filter(|node| *node != paused).collect::<Vec<_>>(),
             );
-            self.world.apply(&Change::Resume(vec![paused]));
+            self.world.apply(&FaultAction::Resume(vec![paused]));
             if stall? > STALL {
                 return stall;
             }

@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use quorate_checker::Conclusion;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::without_numbers;
-use quorate_knowledge::workloads::{Caveats, RunSpec};
+use quorate_knowledge::workloads::{Caveats, Workload};
 
 use super::{Finished, ISSUE, LiveCampaign, NODE_FAILURE, WORKLOAD};
 use crate::campaigns::torture::AssessedRow;
@@ -21,21 +21,21 @@ use crate::support::side_by_side;
 #[derive(Debug, Clone)]
 pub(super) struct ExperimentRun {
     pub(super) experiment: Experiment,
-    pub(super) workload: RunSpec,
+    pub(super) workload: Workload,
     /// Whether a node that fails in it may be right to. libfaketime breaks some programs, and some stores keep nothing on disk.
     pub(super) may_break_nodes: bool,
 }
 
 /// A run that has yet to get its place in the campaign.
 pub(super) struct Unplaced {
-    pub(super) variant: RunSpec,
+    pub(super) variant: Workload,
     pub(super) finished: Finished,
     dir: PathBuf,
 }
 
 impl Unplaced {
     /// Moves its files to the folder of a trial.
-    pub(super) fn place(mut self, dir: &Path, seed: Seed) -> Result<(RunSpec, Finished)> {
+    pub(super) fn place(mut self, dir: &Path, seed: Seed) -> Result<(Workload, Finished)> {
         let _ = fs::remove_dir_all(dir);
         fs::rename(&self.dir, dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let name = |dir: &Path| format!("/{}/", dir.file_name().unwrap_or_default().display());
@@ -63,7 +63,7 @@ impl LiveCampaign {
     /// none if the campaign was cancelled before any had ended. `dir` is the folder of the trial of the `whole` probe.
     pub(super) fn run_experiments(
         &self,
-        whole: &RunSpec,
+        whole: &Workload,
         experiments: &[ExperimentRun],
         seed: Seed,
         dir: &Path,
@@ -162,7 +162,7 @@ fn gaps(untested: &[(Experiment, String)]) -> Vec<String> {
 }
 
 /// Whether a run has a finding that none of the earlier ones has. One that has none is only new if it is the first.
-fn is_new(row: &AssessedRow, workload: &RunSpec, earlier: &[Unplaced]) -> bool {
+fn is_new(row: &AssessedRow, workload: &Workload, earlier: &[Unplaced]) -> bool {
     let is_known = |finding: &&str| {
         // Each crash may be another.
         *finding != NODE_FAILURE

@@ -1,15 +1,15 @@
 //! Makes the directory of a failed run a folder that can be handed to the makers of the system.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
 use quorate_harness::nemesis::{FaultSchedule, Occurrence, Recording, recorded};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::servers::{Servers, Setup};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::MERGED_LOG;
 
 use super::affected::Affected;
@@ -42,8 +42,8 @@ const STORE_BYTES_MAX: u64 = 500_000_000;
 
 pub(super) fn fill(
     dir: &RunDir,
-    (workload, seed): (&RunSpec, Seed),
-    (run, affected, positions): (&Finished, Affected, &SortedMap<String, u32>),
+    (workload, seed): (&Workload, Seed),
+    (run, affected, positions): (&Finished, Affected, &BTreeMap<String, u32>),
     faults: &[Occurrence],
     servers: &mut dyn Servers,
 ) -> Result<()> {
@@ -102,11 +102,11 @@ pub(super) fn fill(
 /// The workload with only the two turns of faults around a moment, and with the time to have them twice. If its faults take no
 /// turns, it only ends sooner. `None` if it has steps of its own.
 fn around(
-    workload: &RunSpec,
+    workload: &Workload,
     Recording { beside, turns }: &Recording,
     moment: Nanos,
     failed_at: Option<Nanos>,
-) -> Option<RunSpec> {
+) -> Option<Workload> {
     if workload.is_probe() || workload.has_fixed_steps() {
         return None;
     }
@@ -125,14 +125,14 @@ fn around(
 
 fn save_schedules(
     dir: &RunDir,
-    (workload, seed): (&RunSpec, Seed),
+    (workload, seed): (&Workload, Seed),
     Recording { beside, turns }: &Recording,
     moment: Option<Nanos>,
 ) -> Result<()> {
     let save = |name: &str, turns: &[(Nanos, Vec<FaultSchedule>)]| {
         let nemesis =
             beside.iter().chain(turns.iter().flat_map(|(_, steps)| steps)).cloned().collect();
-        let text = workload_file::text(&RunSpec { nemesis, ..workload.clone() }, Some(seed));
+        let text = workload_file::text(&Workload { nemesis, ..workload.clone() }, Some(seed));
         dir.replace(name, |out| out.write_all(text.as_bytes()))
     };
     if let Some(moment) = moment.filter(|_| turns.len() > 2) {

@@ -12,15 +12,15 @@ use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::{capitalised, counted};
 use quorate_harness::world::servers::Setup;
 use quorate_knowledge::databases::live::RealCluster;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::Repeats;
 use super::affected::Fate;
 use super::folder::{REPRODUCTION, SUSPECTS};
 use super::kills::Kills;
 use super::timeline::{Timeline, seconds};
+use crate::evidence::ReplicaComparison;
 use crate::support::version;
-use crate::timing::ReplicaComparison;
 use crate::verdict::Tested;
 
 const KEYS_MAX: usize = 10;
@@ -58,7 +58,7 @@ const MEANINGS: [(&FaultKind, &str); 9] = [
 ];
 
 pub(super) struct Issue<'a> {
-    pub(super) workload: &'a RunSpec,
+    pub(super) workload: &'a Workload,
     pub(super) real: &'a RealCluster,
     /// Of each finding.
     pub(super) evidence: Vec<&'a str>,
@@ -381,7 +381,7 @@ fn in_words(
 /// The text of an issue with a new last section.
 pub(super) fn with_reproduction(
     issue: &str,
-    workload: &RunSpec,
+    workload: &Workload,
     repeats: Option<Repeats>,
     has_suspects: bool,
 ) -> String {

@@ -1,13 +1,11 @@
 //! What a node has logged just before a kill, and what it has read when it started again. These lines are seldom warnings, but
 //! they show which write the kill has interrupted, and what was left of it.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{self, Display, Formatter};
 
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::support::escape::{markdown, markdown_block};
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::Nanos;
 use quorate_nodes::live::{LogLine, NEMESIS, TIMED_KILL};
@@ -72,7 +70,7 @@ impl Kills {
         moment: Option<Nanos>,
         failed_at: Option<Nanos>,
     ) -> Self {
-        let (mut kills, mut recent) = (Vec::<Kill>::new(), SortedMap::<&String, Recent>::new());
+        let (mut kills, mut recent) = (Vec::<Kill>::new(), BTreeMap::<&String, Recent>::new());
         for line in log {
             let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else {
                 continue;
@@ -106,9 +104,9 @@ impl Kills {
         kills.retain(|kill| !kill.before.is_empty() || !kill.read.is_empty());
         // A write is destroyed after it was made.
         let moment = moment.unwrap_or(Nanos::MAX);
-        kills.stable_sort_by_key(|kill| (kill.at < moment, kill.at.abs_diff(moment)));
+        kills.sort_by_key(|kill| (kill.at < moment, kill.at.abs_diff(moment)));
         kills.truncate(KILLS_MAX);
-        kills.stable_sort_by_key(|kill| kill.at);
+        kills.sort_by_key(|kill| kill.at);
         Self(kills)
     }
 }

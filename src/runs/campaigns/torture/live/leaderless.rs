@@ -12,7 +12,7 @@ use quorate_harness::support::rng::{Rng, Seed};
 use quorate_harness::support::time::{SECOND, exact_duration};
 use quorate_knowledge::cluster::spec::Observed;
 use quorate_knowledge::databases::own::functions::DELETE;
-use quorate_knowledge::workloads::{Aspect, RunSpec};
+use quorate_knowledge::workloads::{Aspect, Workload};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
@@ -96,11 +96,11 @@ const LEVELS: [(&str, &str); 11] = [
 
 /// The variant for a turn. If this campaign has none, the error is the turn for episodes and the grammar.
 pub(super) fn draw(
-    base: &RunSpec,
+    base: &Workload,
     turn: u64,
     seed: Seed,
     machine: Machine,
-) -> Result<RunSpec, u64> {
+) -> Result<Workload, u64> {
     let is_leaderless = base.real().is_some_and(|real| {
         real.system.upkeep.is_some() && real.spec.programs.upgrade_to.is_none()
     });
@@ -144,13 +144,13 @@ pub(super) fn draw(
 
 /// `None` if the cluster cannot have the scenario, or loses its guarantee in it.
 fn variant(
-    base: &RunSpec,
+    base: &Workload,
     (about, steps): (&str, &str),
     (read, write): (&'static str, &'static str),
     rng: &mut Rng,
-) -> Option<RunSpec> {
+) -> Option<Workload> {
     let varies = |aspect| base.varied.contains(&aspect);
-    let mut variant = RunSpec {
+    let mut variant = Workload {
         varied: BTreeSet::new(),
         nemesis: Vec::new(),
         about: format!("{about}."),

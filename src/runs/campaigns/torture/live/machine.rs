@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, NodeKind, remove_fault};
-use quorate_harness::support::sorted::SortedSet;
-use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, RunSpec, Target};
+use quorate_knowledge::workloads::{Aspect, POWER_FAILURE, Target, Workload};
 use quorate_nodes::live::{
     can_skew_clocks, can_slow_disks, can_slow_links, has_own_mounts, missing_for_own_disks,
 };
@@ -40,7 +39,7 @@ pub struct Impossible {
 }
 
 /// The kinds that the nodes of a workload could have on another machine.
-pub fn impossible_faults(workload: &RunSpec) -> Vec<Impossible> {
+pub fn impossible_faults(workload: &Workload) -> Vec<Impossible> {
     let Target::Installed(real) = &workload.target else { return Vec::new() };
     let disks = missing_for_own_disks();
     let has_clocks = real.system.db.clock_skew_unsupported().is_none();
@@ -59,7 +58,7 @@ pub fn impossible_faults(workload: &RunSpec) -> Vec<Impossible> {
 
 /// Takes the impossible faults out of a workload, and returns those that it had. A power failure becomes a plain crash. A
 /// workload that would have no fault left stays as it is, since it would test something else.
-pub fn leave_out_impossible_faults(workload: &mut RunSpec) -> Vec<Impossible> {
+pub fn leave_out_impossible_faults(workload: &mut Workload) -> Vec<Impossible> {
     let mut impossible = impossible_faults(workload);
     let named = workload.fault_kinds();
     impossible.retain(|fault| named.contains(fault.kind));
@@ -81,14 +80,14 @@ pub fn leave_out_impossible_faults(workload: &mut RunSpec) -> Vec<Impossible> {
 }
 
 /// The kinds of faults that the runs of a campaign are to have.
-pub(crate) fn faults_asked_for(workload: &RunSpec) -> BTreeSet<String> {
+pub(crate) fn faults_asked_for(workload: &Workload) -> BTreeSet<String> {
     let Some(real) = workload.real().filter(|_| workload.varied.contains(&Aspect::Faults)) else {
         return workload.fault_kinds();
     };
     let is_supported = |kind: &&FaultKind| {
         kind.unsupported_by(NodeKind::System).is_none() && real.lacks(kind).is_none()
     };
-    let mut all: SortedSet<&str> =
+    let mut all: BTreeSet<&str> =
         real.fault_kinds().filter(is_supported).map(|kind| kind.name).collect();
     all.insert(POWER_FAILURE);
     for fault in impossible_faults(workload) {

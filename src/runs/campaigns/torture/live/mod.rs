@@ -35,7 +35,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use quorate_checker::Cancel;
 use quorate_harness::support::rng::Seed;
-use quorate_knowledge::workloads::{Aspect, File, RunSpec};
+use quorate_knowledge::workloads::{Aspect, File, Workload};
 use quorate_nodes::live::{LOGS, MERGED_LOG, MESSAGE_LOG};
 use rustc_hash::FxHashSet;
 
@@ -43,7 +43,7 @@ use self::corpus::Recipe;
 use self::coverage::Coverage;
 use self::episodes::{Episodes, Ledger, Turn};
 use super::trial::{SEPARATOR, evidence_of};
-use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
+use super::{AssessedRow, CampaignStore, Group, Plan, Row};
 use crate::store::{RunDir, workload_file};
 
 pub use corpus::pass_on_schedules;
@@ -94,7 +94,7 @@ pub(in crate::campaigns) struct Finished {
 
 impl Finished {
     /// Leaves out the anomalies that the guarantee of this variant allows. Nothing else knows that guarantee later.
-    fn within_guarantee_of(mut self, base: &RunSpec, variant: &RunSpec) -> Self {
+    fn within_guarantee_of(mut self, base: &Workload, variant: &Workload) -> Self {
         if base.varied.is_empty()
             && base.own_server().is_none_or(|server| server.settings.is_empty())
         {
@@ -117,35 +117,10 @@ impl Finished {
     }
 }
 
-impl LiveCampaign {
-    /// Runs the trials of a plan that are not among `rows` yet, adds them there and to the store, and calls `watch`
-    /// after each.
-    ///
-    /// # Errors
-    /// If a cluster cannot be started, or the store cannot be written.
-    ///
-    /// # Panics
-    /// If a run panics.
-    pub(crate) fn run_plan(
-        &self,
-        plan: &Plan,
-        store: &mut CampaignStore,
-        rows: &mut Vec<Row>,
-        watch: &mut dyn FnMut(&Tally),
-    ) -> Result<Tally> {
-        self.continue_from(
-            Tally::of_rows(&plan.workloads, rows),
-            plan,
-            store,
-            rows,
-            Limits { goes_on: &|_| true, deadline: None, choices: &Choices::default() },
-            watch,
-        )
-    }
-}
+impl LiveCampaign {}
 
 /// The variant for a trial of a workload that leaves nothing open.
-fn draw_fixed(plan: &Plan, trial: u64, election: Election) -> RunSpec {
+fn draw_fixed(plan: &Plan, trial: u64, election: Election) -> Workload {
     let (place, seed) = plan.trial(trial);
     if plan.workloads[place].existing().is_some() {
         // The load and the faults of a cluster that already runs are the user's decision.
@@ -159,20 +134,20 @@ fn draw_fixed(plan: &Plan, trial: u64, election: Election) -> RunSpec {
 
 /// The variant for a turn: one with a drawn schedule if the workload leaves aspects open, and else one with its own faults.
 pub(in crate::campaigns) fn draw_turn(
-    base: &RunSpec,
+    base: &Workload,
     turn: u64,
     seed: Seed,
     election: Election,
-) -> RunSpec {
+) -> Workload {
     draw_recipe(base, &Recipe::new(turn, seed), &Ledger::default(), election).0
 }
 
 fn draw_recipe(
-    base: &RunSpec,
+    base: &Workload,
     recipe: &Recipe,
     ledger: &Ledger,
     election: Election,
-) -> (RunSpec, Episodes) {
+) -> (Workload, Episodes) {
     let (machine, seed) = (machine::Machine::this(), recipe.seed);
     let base = offered::with_settings(base, recipe.turn, seed);
     if base.runbook().is_some() {
@@ -202,7 +177,7 @@ fn draw_recipe(
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.
 fn keep(
     store: &mut CampaignStore,
-    workload: &RunSpec,
+    workload: &Workload,
     row: &AssessedRow,
     evidence: &str,
 ) -> Result<()> {
@@ -227,17 +202,17 @@ fn run_dir(store: &CampaignStore, seed: Seed) -> PathBuf {
 
 /// The name of the file with the workload of a run that had a finding. Its evidence is beside it, as `.txt`.
 pub(in crate::campaigns) fn saved_as(workload: &str, seed: Seed, suffix: &str) -> String {
-    format!("{}-{seed}{suffix}.toml", crate::campaigns::earlier::prefix_of_run(workload))
+    format!("{}-{seed}{suffix}.toml", quorate_knowledge::workloads::slug(workload))
 }
 
-fn read_variant(store: &CampaignStore, seed: Seed) -> Result<RunSpec> {
+fn read_variant(store: &CampaignStore, seed: Seed) -> Result<Workload> {
     read_workload(&run_dir(store, seed).join(WORKLOAD))
 }
 
-fn read_workload(path: &Path) -> Result<RunSpec> {
+fn read_workload(path: &Path) -> Result<Workload> {
     let text =
         fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    Ok(File::parse(path, &text)?.to_spec()?)
+    Ok(File::parse(path, &text)?.resolve_to_run()?)
 }
 
 /// The arguments with which `quorate run` repeats the first run of a group, shrunk if it was.
@@ -263,7 +238,7 @@ mod tests {
 
     pub(super) const RAFT: &str = include_str!("../../../../../workloads/maelstrom/raft.toml");
 
-    pub(super) fn parsed(text: &str) -> RunSpec {
-        File::parse(Path::new("w.toml"), text).unwrap().to_spec().unwrap()
+    pub(super) fn parsed(text: &str) -> Workload {
+        File::parse(Path::new("w.toml"), text).unwrap().resolve_to_run().unwrap()
     }
 }

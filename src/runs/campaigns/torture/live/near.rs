@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response, classify};
-use quorate_harness::nemesis::{Change, Link, Occurrence};
+use quorate_harness::nemesis::{FaultAction, Link, Occurrence};
 use quorate_harness::protocol::{Key, NodeId, Value};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::servers::Servers;
@@ -72,10 +72,10 @@ impl Meter {
             self.nearest.nearer(NearMisses { stale_margin_ns, versions, split_brain_ns: 0 });
     }
 
-    fn apply(&mut self, now: Nanos, change: &Change) {
+    fn apply(&mut self, now: Nanos, change: &FaultAction) {
         match change {
-            Change::Cut(links) => self.cuts.extend(links),
-            Change::Heal(links) => self.cuts.retain(|link| !links.contains(link)),
+            FaultAction::Cut(links) => self.cuts.extend(links),
+            FaultAction::Heal(links) => self.cuts.retain(|link| !links.contains(link)),
             _ => return,
         }
         self.changed_at = now;
@@ -176,7 +176,7 @@ impl World for Measured {
         self.world.invoke(process, node, operation);
     }
 
-    fn apply(&mut self, change: &Change) -> bool {
+    fn apply(&mut self, change: &FaultAction) -> bool {
         let has_changed = self.world.apply(change);
         self.meter.apply(self.now(), change);
         has_changed
@@ -279,7 +279,7 @@ mod tests {
     fn only_nodes_without_a_path_are_a_split_brain() {
         let split_brain = |cuts: &[Link]| {
             let mut meter = Meter::default();
-            meter.apply(10, &Change::Cut(cuts.to_vec()));
+            meter.apply(10, &FaultAction::Cut(cuts.to_vec()));
             for (node, from) in [(1, 9), (0, 20), (1, 30), (0, 70), (1, 90)] {
                 meter.serve(node, 3, from, from + 2);
             }

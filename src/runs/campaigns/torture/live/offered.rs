@@ -8,7 +8,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
 use quorate_knowledge::cluster::own_server::{Chosen, in_words};
 use quorate_knowledge::databases::own::functions::{self, CAS, DELETE};
-use quorate_knowledge::workloads::{Aspect, Expectation, RunSpec};
+use quorate_knowledge::workloads::{Aspect, Expectation, Workload};
 use rand::seq::IndexedRandom as _;
 
 use super::episodes::CYCLE;
@@ -17,7 +17,7 @@ use super::episodes::CYCLE;
 const OTHERS_EVERY: u64 = 3;
 
 /// The combinations of settings that a campaign may try.
-fn combinations(base: &RunSpec) -> Vec<Chosen> {
+fn combinations(base: &Workload) -> Vec<Chosen> {
     // Any other expectation is about the settings that were there when it was stated.
     let varies = base.varied.contains(&Aspect::Settings) && base.expect == Expectation::Promise;
     let server = base.real().zip(base.own_server().filter(|it| !it.settings.is_empty()));
@@ -28,7 +28,7 @@ fn combinations(base: &RunSpec) -> Vec<Chosen> {
 
 /// The workload with one value for each setting. The main settings are the first, which the user relies on. If those allow
 /// stale reads, they are the strongest, which most bugs break.
-pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
+pub(super) fn with_settings(base: &Workload, turn: u64, seed: Seed) -> Workload {
     let (mut all, mut skipped) = (Vec::new(), Vec::new());
     for (place, chosen) in combinations(base).into_iter().enumerate() {
         let (mut variant, name) = (base.clone(), in_words(&chosen));
@@ -65,8 +65,8 @@ pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
 }
 
 /// The workload with its main settings, and with the modes that guarantee most, as far as a campaign may choose them.
-pub(crate) fn strongest_variant(base: &RunSpec) -> RunSpec {
-    let mut main = RunSpec { varied: BTreeSet::new(), ..with_settings(base, 1, Seed(0)) };
+pub(crate) fn strongest_variant(base: &Workload) -> Workload {
+    let mut main = Workload { varied: BTreeSet::new(), ..with_settings(base, 1, Seed(0)) };
     // Drawn faults never weaken the guarantee.
     if base.varied.contains(&Aspect::Faults) {
         main.nemesis.clear();
@@ -75,7 +75,7 @@ pub(crate) fn strongest_variant(base: &RunSpec) -> RunSpec {
     let (facts, own) = (real.system.facts(), real.modes);
     let mut strongest = main.clone();
     let rank =
-        |variant: &RunSpec| (variant.promise().condition, !variant.durability().may_lose_writes());
+        |variant: &Workload| (variant.promise().condition, !variant.durability().may_lose_writes());
     for read in facts
         .reads
         .iter()
@@ -98,7 +98,7 @@ pub(crate) fn strongest_variant(base: &RunSpec) -> RunSpec {
 }
 
 /// The workload with the object of a turn. Registers have at least every fourth turn, mostly with deletes.
-pub(super) fn with_operations(mut base: RunSpec, turn: u64) -> RunSpec {
+pub(super) fn with_operations(mut base: Workload, turn: u64) -> Workload {
     if base.own_server().is_none() {
         return base;
     }
@@ -112,7 +112,7 @@ pub(super) fn with_operations(mut base: RunSpec, turn: u64) -> RunSpec {
         variant.expect = Expectation::Promise;
         (variant.promise().condition > Condition::WrittenValues).then_some(variant)
     };
-    let mut others: Vec<RunSpec> = offered.iter().filter_map(with_object).collect();
+    let mut others: Vec<Workload> = offered.iter().filter_map(with_object).collect();
     let count = others.len() as u64;
     // The number of turns so far that another object has had.
     let earlier = match (own, count) {
@@ -139,7 +139,7 @@ pub(super) fn with_operations(mut base: RunSpec, turn: u64) -> RunSpec {
 }
 
 /// Whether a variant may have compare-and-sets, as far as the user's own client decides that.
-pub(super) fn allows_cas(variant: &RunSpec) -> bool {
+pub(super) fn allows_cas(variant: &Workload) -> bool {
     match variant.own_server() {
         None => variant.client_program().is_none(),
         Some(server) => {
@@ -151,7 +151,7 @@ pub(super) fn allows_cas(variant: &RunSpec) -> bool {
 }
 
 /// The values of settings that a campaign may try, and the operations that its workload offers.
-pub(super) fn all(base: &RunSpec) -> BTreeSet<String> {
+pub(super) fn all(base: &Workload) -> BTreeSet<String> {
     let values =
         combinations(base).into_iter().flatten().map(|(name, value)| format!("{name}={value}"));
     let is_stated =
@@ -162,7 +162,7 @@ pub(super) fn all(base: &RunSpec) -> BTreeSet<String> {
 }
 
 /// Those of them that a run has.
-pub(super) fn used_by(variant: &RunSpec) -> BTreeSet<String> {
+pub(super) fn used_by(variant: &Workload) -> BTreeSet<String> {
     let registers = variant.clients.registers;
     let operations = [
         functions::change_of(registers.object),
@@ -177,7 +177,8 @@ pub(super) fn used_by(variant: &RunSpec) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_harness::support::sorted::SortedSet;
+    use std::collections::BTreeSet;
+
     use quorate_knowledge::workloads::File;
     use rand::RngExt as _;
 
@@ -194,9 +195,9 @@ mod tests {
             let file = parsed(&format!(
                 "[server]\nstart = 's'\nport = 1\nclient = 'c'\nin_memory = true\n{kind}"
             ));
-            let mut base = file.to_spec().unwrap();
+            let mut base = file.resolve_to_run().unwrap();
             base.vary(file.open_aspects(base.real().unwrap()));
-            let mut faults = SortedSet::new();
+            let mut faults = BTreeSet::new();
             for turn in 1..=44 {
                 let variant = draw_turn(&base, turn, Seed(turn), Election::default());
                 assert_eq!(variant.promise().condition, base.promise().condition);
@@ -206,7 +207,7 @@ mod tests {
                     faults.extend(step.faults().iter().map(|fault| fault.kind.name));
                 }
             }
-            assert_eq!(faults, SortedSet::from(["partition", "pause", "slow-links"]));
+            assert_eq!(faults, BTreeSet::from(["partition", "pause", "slow-links"]));
         }
     }
 
@@ -232,9 +233,9 @@ mod tests {
                 "[server]\nstart = 's'\nport = 1\nclient = 'c'\nfaults.split.start = 'x'\nservices.s3 = {{ start = 'x', port = 2 }}\n{}",
                 entries.collect::<Vec<_>>().concat()
             ));
-            let mut base = file.to_spec().unwrap();
+            let mut base = file.resolve_to_run().unwrap();
             base.vary(file.open_aspects(base.real().unwrap()));
-            let (mut used, mut faults) = (BTreeSet::new(), SortedSet::new());
+            let (mut used, mut faults) = (BTreeSet::new(), BTreeSet::new());
             for turn in 1..=(objects.len() as u64 * 4 / 3 + 2).max(6) {
                 let variant = draw_turn(&base, turn, Seed(turn), Election::default());
                 let again = parsed(&variant.to_toml()).on_cluster_of(&base).unwrap();
@@ -249,7 +250,7 @@ mod tests {
                 );
             }
             assert_eq!(used, objects.iter().map(|object| object.name().to_owned()).collect());
-            assert_eq!(faults, SortedSet::from(["kill-s3", "partition-s3", "pause-s3", "split"]));
+            assert_eq!(faults, BTreeSet::from(["kill-s3", "partition-s3", "pause-s3", "split"]));
         }
     }
 
@@ -273,16 +274,18 @@ mod tests {
             let file = parsed(&format!(
                 "[server]\nstart = 's'\nport = 1\nclient = 'c'\nsettings.level = [2, 1, 3]\n{announced}\n{guarantee}"
             ));
-            let mut base = file.to_spec().unwrap();
+            let mut base = file.resolve_to_run().unwrap();
             base.vary(file.open_aspects(base.real().unwrap()));
-            let mut used = SortedSet::new();
+            let mut used = BTreeSet::new();
             for turn in 1..=44 {
                 let variant = draw_turn(&base, turn, Seed(turn), Election::default());
                 assert!(variant.clients.registers.mix.cas == 0 || operations.contains(&CAS));
                 assert_eq!(variant.runbook().is_some(), has_quorums && turn % 2 == 1);
                 // Reading it back also refuses any other operation that was not announced.
                 let stored = parsed(&variant.to_toml());
-                for again in [stored.to_spec().unwrap(), stored.on_cluster_of(&base).unwrap()] {
+                for again in
+                    [stored.resolve_to_run().unwrap(), stored.on_cluster_of(&base).unwrap()]
+                {
                     assert_eq!(
                         (again.real(), again.promise()),
                         (variant.real(), variant.promise())

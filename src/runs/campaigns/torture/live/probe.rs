@@ -10,7 +10,7 @@ use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_knowledge::cluster::spec::Observed;
-use quorate_knowledge::workloads::{Aspect, RunSpec, Target};
+use quorate_knowledge::workloads::{Aspect, Target, Workload};
 use quorate_nodes::live::LONG_TIMEOUT;
 
 use super::experiments::ExperimentRun;
@@ -35,7 +35,7 @@ const TIMEOUTS_PER_NODE: u64 = 4;
 const TIMEOUTS_PER_EXPERIMENT: u64 = 4;
 
 /// Half of the time that a campaign has for a workload.
-pub(super) fn budget(plan: &Plan, base: &RunSpec, deadline: Option<Instant>) -> Nanos {
+pub(super) fn budget(plan: &Plan, base: &Workload, deadline: Option<Instant>) -> Nanos {
     let workloads = plan.workloads.len() as u64;
     let run = if base.varied.contains(&Aspect::Time) { RUN_MIN } else { base.clients.time_limit };
     let of_other_runs =
@@ -63,7 +63,11 @@ pub fn only_probed(store: &CampaignStore, plan: &Plan, rows: &[AssessedRow]) -> 
 }
 
 /// The runs of the experiments of a `whole` probe, each for a cluster of its own, the cheapest first.
-pub(super) fn experiments(base: &RunSpec, whole: &RunSpec, machine: Machine) -> Vec<ExperimentRun> {
+pub(super) fn experiments(
+    base: &Workload,
+    whole: &Workload,
+    machine: Machine,
+) -> Vec<ExperimentRun> {
     let (mut widened, condition) = (whole.clone(), whole.promise().condition);
     // Alone, each is short, so it can wait as long as a probe does.
     let timeout = whole.clients.time_limit / TIMEOUTS_PER_EXPERIMENT / SECOND * SECOND;
@@ -93,7 +97,7 @@ pub(super) fn experiments(base: &RunSpec, whole: &RunSpec, machine: Machine) -> 
 
 /// What decides the sizes of the quorums of a probe, as a digest. `None` if its build has no name: only a label can tell two
 /// builds of the user's programs apart.
-pub(super) fn build_and_settings(whole: &RunSpec, label: &str) -> Option<String> {
+pub(super) fn build_and_settings(whole: &Workload, label: &str) -> Option<String> {
     let real = whole.real()?;
     let is_own = whole.own_server().is_some()
         || whole.client_program().is_some()
@@ -103,13 +107,13 @@ pub(super) fn build_and_settings(whole: &RunSpec, label: &str) -> Option<String>
     // These are shares of the time that is left.
     (settings.clients.time_limit, settings.sim.timeout) = (SECOND, SECOND);
     let text =
-        format!("{}\n{label}\n{}", real.find().ok()?.version, workload_file::text(&settings, None));
+        format!("{}\n{label}\n{}", real.find().ok()?.version, workload_file::fields(&settings));
     let mut digest = Sha256::new();
     digest.update(text.as_bytes());
     Some(digest.hex())
 }
 
-pub(super) fn applies(base: &RunSpec) -> bool {
+pub(super) fn applies(base: &Workload) -> bool {
     matches!(base.target, Target::Installed(_))
         && base.clients.registers.object == Object::Register
         && base.config.n > 1
@@ -123,7 +127,7 @@ pub(super) fn applies(base: &RunSpec) -> bool {
 }
 
 /// It has the main settings, and the kinds of faults that the user has chosen, or else those that keep the guarantee.
-pub(super) fn variant(base: &RunSpec, budget: Nanos, machine: Machine) -> Option<RunSpec> {
+pub(super) fn variant(base: &Workload, budget: Nanos, machine: Machine) -> Option<Workload> {
     let scale = base.real().filter(|_| applies(base))?.system.internals.campaign?;
     let time = budget.saturating_sub(OVERHEAD * scale.slowness).min(TIME_MAX * scale.slowness)
         / SECOND
@@ -131,7 +135,7 @@ pub(super) fn variant(base: &RunSpec, budget: Nanos, machine: Machine) -> Option
     if time < TIME_MIN * scale.slowness {
         return None;
     }
-    let mut variant = RunSpec {
+    let mut variant = Workload {
         varied: BTreeSet::new(),
         about: "The experiments of a probe.".to_owned(),
         ..offered::with_settings(base, 1, Seed(0))

@@ -12,7 +12,7 @@ use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::{NOTICE, warn_once};
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::{LiveError, World, WorldKind};
-use quorate_knowledge::workloads::{POWER_FAILURE, RunSpec, Target, earlier};
+use quorate_knowledge::workloads::{POWER_FAILURE, Target, Workload};
 use quorate_nodes::live::{ClusterSlot, MERGED_LOG, RunPaths};
 use rustc_hash::FxHashSet;
 
@@ -35,7 +35,7 @@ const SKEW_KEPT_MAX: Nanos = 2 * SECOND;
 
 /// What a campaign learns from a run besides its result.
 struct Feedback<'w> {
-    workload: &'w RunSpec,
+    workload: &'w Workload,
     dir: &'w RunDir,
     cancel: Cancel,
     on_start: &'w dyn Fn(),
@@ -86,7 +86,7 @@ impl LiveCampaign {
     /// Runs a workload in the directory `path`; `None` if it was cancelled.
     pub(in crate::campaigns) fn run(
         &self,
-        workload: &RunSpec,
+        workload: &Workload,
         seed: Seed,
         path: &Path,
     ) -> Result<Option<Finished>> {
@@ -97,7 +97,7 @@ impl LiveCampaign {
     pub(super) fn run_keeping(
         &self,
         slot: &ClusterSlot,
-        workload: &RunSpec,
+        workload: &Workload,
         seed: Seed,
         path: &Path,
     ) -> Result<Option<Finished>> {
@@ -123,7 +123,7 @@ impl LiveCampaign {
     pub(in crate::campaigns) fn run_on(
         &self,
         slot: Option<&ClusterSlot>,
-        (workload, seed): (&RunSpec, Seed),
+        (workload, seed): (&Workload, Seed),
         path: &Path,
         on_start: &dyn Fn(),
     ) -> Result<Option<Finished>> {
@@ -140,11 +140,7 @@ impl LiveCampaign {
             info: RunInfo::begin(world, seed),
             paths: RunPaths { cancel, ..RunPaths::new(self.program.clone(), path.to_owned()) },
             // A run usually goes on after a violation, or a bug that shows early would hide all others.
-            options: Options {
-                until_violation: earlier::stops_at_violation(workload),
-                slot,
-                ..Options::default()
-            },
+            options: Options { slot, ..Options::default() },
         };
         let mut feedback = Feedback {
             workload,
@@ -207,7 +203,7 @@ impl LiveCampaign {
 
 /// `None` if the run was cancelled before it showed a violation.
 fn finished(
-    (workload, seed): (&RunSpec, Seed),
+    (workload, seed): (&Workload, Seed),
     dir: &RunDir,
     (checked, failure): (Checked, Option<LiveError>),
     Feedback { cancel, covered, ops, impact, turns, .. }: Feedback<'_>,
@@ -219,7 +215,7 @@ fn finished(
     let mut row = AssessedRow::of(&summary, &grounds, seed, ops).with_impact(impact);
     let known = row.circumstances.get_or_insert_default();
     (known.caveats, known.injected) = (Some(verdict.caveats), injected);
-    known.quorums = timing.service.store.quorums;
+    known.quorums = checked.evidence.quorums;
     if workload.is_probe() {
         // Its time may have ended before some faults. The power fails before any node is killed.
         known.faults.retain(|kind| {
@@ -251,7 +247,7 @@ fn finished(
     let is_shown = summary.verdict == Verdict::Invalid || !grounds.defects.is_empty();
     let is_violated = failure.is_some() || row.is_failure() && is_shown;
 
-    let has_failed_step = timing.service.store.failed_step.is_some();
+    let has_failed_step = checked.evidence.failed_step.is_some();
     let is_complete = !was_stopped && !cancel.is_requested() && !has_failed_step;
     Ok((is_violated || is_complete || has_failed_step).then_some(Finished {
         row,
@@ -266,7 +262,7 @@ fn finished(
 /// Makes the failure of a node the first finding of its run, before those of the history. Returns the evidence of all.
 fn add_node_failure(
     row: &mut AssessedRow,
-    workload: &RunSpec,
+    workload: &Workload,
     failure: &LiveError,
     evidence: &str,
 ) -> String {

@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use quorate_harness::promise::Condition;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::corpus::Schedules;
 use super::{offered, read_variant};
@@ -15,7 +13,7 @@ use crate::campaigns::torture::{CampaignStore, Row};
 /// Numbers of conclusive runs.
 #[derive(Debug, Clone, Default)]
 pub struct Scope {
-    pub by_guarantee: SortedMap<Condition, u64>,
+    pub by_guarantee: BTreeMap<Condition, u64>,
     /// The runs without a finding that ended with an audit.
     pub audited: u64,
     /// The folders of the runs that have begun, but have no result.
@@ -30,7 +28,7 @@ pub struct Scope {
 
 impl Scope {
     /// `None` if the workload of a run is not in the store, as after a merge.
-    pub fn of(store: &CampaignStore, rows: &[Row], base: &RunSpec) -> Option<Self> {
+    pub fn of(store: &CampaignStore, rows: &[Row], base: &Workload) -> Option<Self> {
         let offered = offered::all(base).into_iter().map(|name| (name, 0)).collect();
         let mut scope =
             Self { offered, lacks_probe: super::probe::applies(base), ..Self::default() };
@@ -55,7 +53,7 @@ impl Scope {
                 scope.cut_off.push(folder.path());
             }
         }
-        scope.cut_off.stable_sort();
+        scope.cut_off.sort();
         let mut schedules = Schedules::read(&store.file("")).ok()?;
         let seen = &schedules.of(&base.name).seen;
         Some(Self { logged: (seen.templates.len() as u64, seen.sequences.len() as u64), ..scope })

@@ -8,10 +8,9 @@ use std::{fmt, fs, thread};
 
 use anyhow::{Context as _, Result};
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, remove_fault, sequences};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::SECOND;
 use quorate_harness::support::wording::counted;
-use quorate_knowledge::workloads::{Audit, RunSpec};
+use quorate_knowledge::workloads::{Audit, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::folder::{SCHEDULE, SUSPECTS};
@@ -48,10 +47,10 @@ impl Repeats {
 
 /// The search for the smallest workload that shows a finding.
 struct Search {
-    best: RunSpec,
+    best: Workload,
     repeats: Repeats,
     /// What to try next, in order.
-    candidates: Vec<RunSpec>,
+    candidates: Vec<Workload>,
     /// The runs of the first candidate so far.
     misses: u64,
     /// The faults of the workloads that have missed the finding.
@@ -59,7 +58,7 @@ struct Search {
 }
 
 impl Search {
-    fn new(best: RunSpec, guesses: impl IntoIterator<Item = RunSpec>) -> Self {
+    fn new(best: Workload, guesses: impl IntoIterator<Item = Workload>) -> Self {
         Self {
             candidates: guesses.into_iter().chain(smaller(&best)).collect(),
             best,
@@ -70,7 +69,7 @@ impl Search {
     }
 
     /// The workload to run next, and how many runs it can use.
-    fn next(&self) -> (&RunSpec, u64) {
+    fn next(&self) -> (&Workload, u64) {
         self.candidates
             .first()
             .map_or((&self.best, u64::MAX), |candidate| (candidate, ATTEMPTS - self.misses))
@@ -112,14 +111,13 @@ impl LiveCampaign {
 
     /// Like [`Self::shrink`], and calls `watch` with each workload that it is about to try. The last third of the runs, or of the
     /// time until a deadline, repeats the result.
-    #[doc(hidden)]
     pub fn shrink_watched(
         &self,
         store: &CampaignStore,
         group: &Group,
-        original: Option<&RunSpec>,
+        original: Option<&Workload>,
         (runs, deadline): (u64, Option<Instant>),
-        watch: &mut dyn FnMut(&RunSpec),
+        watch: &mut dyn FnMut(&Workload),
     ) -> Result<()> {
         let (name, dir) =
             (saved_as(&group.workload, group.seed, "-shrunk"), run_dir(store, group.seed));
@@ -150,7 +148,7 @@ impl LiveCampaign {
             let mut workload = workload.clone();
             // It was read from the store, which has no secrets.
             if let Some((real, original)) =
-                workload.target.real_mut().zip(original.and_then(RunSpec::real))
+                workload.target.real_mut().zip(original.and_then(Workload::real))
             {
                 real.spec_mut().secrets = original.spec.secrets.clone();
             }
@@ -173,7 +171,7 @@ impl LiveCampaign {
     /// Runs a workload `count` times at once. Runs that are cancelled or do not start are not counted.
     fn repeat(
         &self,
-        workload: &RunSpec,
+        workload: &Workload,
         count: u64,
         store: &CampaignStore,
         group: &Group,
@@ -214,7 +212,7 @@ fn halves(faults: &[FaultSchedule]) -> Vec<Vec<FaultSchedule>> {
         turn.iter().map(|fault| (!fault.kind.changes_state, fault.kind.name)).collect::<Vec<_>>()
     };
     let mut sorts: Vec<_> = turns.iter().map(|turn| kinds(turn)).collect();
-    sorts.stable_sort();
+    sorts.sort();
     sorts.dedup();
     let is_in_first = |place: usize| {
         if sorts.len() > 1 {
@@ -233,11 +231,11 @@ fn halves(faults: &[FaultSchedule]) -> Vec<Vec<FaultSchedule>> {
 }
 
 /// The workload with half of its turns, without each of its faults, without each of their targets, and half as long.
-fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
+fn smaller(workload: &Workload) -> Vec<Workload> {
     if workload.runbook().is_some() {
         // Without its repair, a runbook would fail for a reason of its own.
         let keeps_guarantee =
-            |shorter: &RunSpec| shorter.promise().condition == workload.promise().condition;
+            |shorter: &Workload| shorter.promise().condition == workload.promise().condition;
         return workload.with_fewer_steps().filter(keeps_guarantee).collect();
     }
     if workload.is_probe() {
@@ -247,7 +245,7 @@ fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
         return experiments.into_iter().map(|experiment| plan.alone(experiment).workload).collect();
     }
     let mut all = Vec::new();
-    let mut add = |change: &dyn Fn(&mut RunSpec)| {
+    let mut add = |change: &dyn Fn(&mut Workload)| {
         let mut smaller = workload.clone();
         change(&mut smaller);
         all.push(smaller);
@@ -287,7 +285,7 @@ mod tests {
     use super::super::tests::{RAFT, parsed};
     use super::*;
 
-    fn shrink(workload: &RunSpec, runs: u64, fails: &mut dyn FnMut(&RunSpec) -> bool) -> Search {
+    fn shrink(workload: &Workload, runs: u64, fails: &mut dyn FnMut(&Workload) -> bool) -> Search {
         let mut search = Search::new(workload.clone(), None);
         for _ in 0..runs {
             search.learn(Repeats { failures: fails(search.next().0).into(), runs: 1 });
@@ -308,7 +306,7 @@ mod tests {
         );
         for guilty in &workload.nemesis {
             let search = shrink(&workload, 40, &mut |it| it.nemesis.contains(guilty));
-            assert_eq!(search.best, RunSpec { nemesis: vec![guilty.clone()], ..workload.clone() });
+            assert_eq!(search.best, Workload { nemesis: vec![guilty.clone()], ..workload.clone() });
             assert!(search.repeats.runs > 4 && search.repeats.failures == search.repeats.runs);
         }
     }
@@ -316,7 +314,7 @@ mod tests {
     #[test]
     fn only_what_a_finding_needs_is_left_though_it_shows_in_every_second_run() {
         let (workload, mut runs) = (parsed(RAFT), 0);
-        let fails = &mut |it: &RunSpec| {
+        let fails = &mut |it: &Workload| {
             runs += 1;
             let has_fault = it.nemesis.iter().any(|it| it.targets.contains(&Targets::Majority));
             runs % 2 == 0 && has_fault && it.clients.time_limit > 4 * SECOND

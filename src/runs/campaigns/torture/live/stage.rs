@@ -6,7 +6,7 @@ use quorate_harness::nemesis::{
 };
 use quorate_harness::support::time::MILLISECOND;
 use quorate_knowledge::databases::live::RealCluster;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::machine::Machine;
 
@@ -22,7 +22,7 @@ pub(super) type Sequence = Vec<FaultSchedule>;
 pub(super) struct Stage<'a> {
     /// The number of earlier runs with the same activity.
     pub(super) round: u64,
-    pub(super) workload: &'a RunSpec,
+    pub(super) workload: &'a Workload,
     pub(super) real: &'a RealCluster,
     /// The factor on times that depend on how soon a node restarts.
     pub(super) slowness: u64,
@@ -58,14 +58,14 @@ impl Stage<'_> {
         let RealCluster { system, modes, spec } = self.real;
         let crash = self.fault(&FaultKind::CRASH, &[One], (1, 1));
         let buffers = crash.is_none_or(|crash| {
-            RunSpec { nemesis: vec![crash], ..self.workload.clone() }.kills_buffered_writes()
+            Workload { nemesis: vec![crash], ..self.workload.clone() }.kills_buffered_writes()
         });
         !buffers && system.db.unsynced(*modes, spec).is_none()
     }
 
     /// The fault, unless it conflicts with the cluster or weakens its guarantee.
     fn survived(&self, fault: FaultSchedule) -> Option<FaultSchedule> {
-        let mut with = RunSpec { nemesis: vec![fault], ..self.workload.clone() };
+        let mut with = Workload { nemesis: vec![fault], ..self.workload.clone() };
         let is_survived =
             with.check().is_ok() && with.promise().condition >= self.workload.promise().condition;
         with.nemesis.pop().filter(|_| is_survived)

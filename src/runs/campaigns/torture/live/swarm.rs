@@ -2,21 +2,20 @@
 //! that the user has left open: its cluster, modes, load, settings and faults. Many bugs need a combination that no
 //! single workload would have.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_harness::generator::{Mix, Pace, interval_of_rate};
 use quorate_harness::nemesis::{FaultKind, Part};
 use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::{Rng, Seed};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_knowledge::cluster::spec::Observed;
 use quorate_knowledge::databases::internals::{CampaignScale, Internals};
 use quorate_knowledge::databases::live::{Modes, RealCluster};
 use quorate_knowledge::databases::own::functions::DELETE;
-use quorate_knowledge::workloads::{Aspect, Conflict, RunSpec};
+use quorate_knowledge::workloads::{Aspect, Conflict, Workload};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
@@ -44,12 +43,12 @@ const BYTES_PER_SECOND_MAX: u32 = 4_000_000;
 
 /// The variant for a run. `None` if the system guarantees nothing with what the user has fixed.
 pub(super) fn draw(
-    base: &RunSpec,
+    base: &Workload,
     recipe: &Recipe,
     ledger: &Ledger,
     machine: Machine,
     election: Election,
-) -> Option<(RunSpec, Episodes)> {
+) -> Option<(Workload, Episodes)> {
     let swarm = Swarm::new(base, recipe, ledger, machine, election)?;
     let rng = &mut recipe.seed.fork("swarm");
     let themes = if recipe.mutations.is_empty() {
@@ -72,7 +71,7 @@ pub(super) fn draw(
 }
 
 /// The episodes that the runs of a workload can have.
-pub(super) fn possible_episodes(base: &RunSpec, machine: Machine) -> BTreeSet<String> {
+pub(super) fn possible_episodes(base: &Workload, machine: Machine) -> BTreeSet<String> {
     let (recipe, ledger) = (Recipe::new(0, Seed(0)), Ledger::default());
     let Some(swarm) = Swarm::new(base, &recipe, &ledger, machine, Election::default()) else {
         return BTreeSet::new();
@@ -85,7 +84,7 @@ pub(super) fn possible_episodes(base: &RunSpec, machine: Machine) -> BTreeSet<St
 }
 
 struct Swarm<'a> {
-    base: &'a RunSpec,
+    base: &'a Workload,
     real: &'a RealCluster,
     internals: &'static Internals,
     scale: CampaignScale,
@@ -111,12 +110,12 @@ enum Rejected {
     WeakerGuarantee,
 }
 
-fn cluster(variant: &mut RunSpec) -> &mut RealCluster {
+fn cluster(variant: &mut Workload) -> &mut RealCluster {
     variant.target.real_mut().expect("a variant has the system of its base")
 }
 
 /// Sets the bytes of each value, where 0 is a bare number, and the keys of each write.
-fn set_write_sizes(variant: &mut RunSpec, value_size: u32, batch_size: u32) {
+fn set_write_sizes(variant: &mut Workload, value_size: u32, batch_size: u32) {
     let clients = &mut cluster(variant).spec_mut().clients;
     (clients.value_size, clients.extra_keys) = (value_size as usize, batch_size as usize - 1);
 }
@@ -127,7 +126,7 @@ fn one_of<T: Copy>(all: &[T], rng: &mut Rng) -> T {
 
 impl<'a> Swarm<'a> {
     fn new(
-        base: &'a RunSpec,
+        base: &'a Workload,
         recipe: &'a Recipe,
         ledger: &'a Ledger,
         machine: Machine,
@@ -148,7 +147,7 @@ impl<'a> Swarm<'a> {
         self.base.varied.contains(&aspect)
     }
 
-    fn variant(&self, theme: Theme, rng: &mut Rng) -> Result<(RunSpec, Episodes), Rejected> {
+    fn variant(&self, theme: Theme, rng: &mut Rng) -> Result<(Workload, Episodes), Rejected> {
         // The size of the round may be one that the system cannot have.
         let mut sizes = theme.activity.nodes.to_vec();
         sizes.rotate_left((theme.round % theme.activity.nodes.len() as u64) as usize);
@@ -167,9 +166,9 @@ impl<'a> Swarm<'a> {
         theme: Theme,
         size: u16,
         rng: &mut Rng,
-    ) -> Result<(RunSpec, Episodes), Rejected> {
+    ) -> Result<(Workload, Episodes), Rejected> {
         let base = self.base;
-        let mut variant = RunSpec { varied: BTreeSet::new(), ..base.clone() };
+        let mut variant = Workload { varied: BTreeSet::new(), ..base.clone() };
         cluster(&mut variant).spec_mut().observed = Observed::default();
         if self.varies(Aspect::Nodes) {
             variant.resize(size)?;
@@ -231,7 +230,7 @@ impl<'a> Swarm<'a> {
         Ok((variant, episodes))
     }
 
-    fn draw_object(&self, variant: &mut RunSpec, load: Load, rng: &mut Rng) -> Object {
+    fn draw_object(&self, variant: &mut Workload, load: Load, rng: &mut Rng) -> Object {
         let (facts, own) = (self.real.system.facts(), self.base.clients.registers.object);
         // The objects of a server of the user take turns instead.
         if !self.varies(Aspect::Object)
@@ -262,7 +261,13 @@ impl<'a> Swarm<'a> {
     }
 
     /// The stronger a guarantee is, the more bugs break it. So many runs have the strongest one, and the others any.
-    fn draw_modes(&self, variant: &mut RunSpec, object: Object, is_strongest: bool, rng: &mut Rng) {
+    fn draw_modes(
+        &self,
+        variant: &mut Workload,
+        object: Object,
+        is_strongest: bool,
+        rng: &mut Rng,
+    ) {
         let RealCluster { system, modes: own, spec } = self.real;
         let facts = system.facts();
         let reads =
@@ -270,7 +275,7 @@ impl<'a> Swarm<'a> {
         let writes = || {
             facts.writes.iter().filter(|mode| self.varies(Aspect::Write) || mode.name == own.write)
         };
-        let mut by_guarantee: SortedMap<Condition, Vec<Modes>> = SortedMap::new();
+        let mut by_guarantee: BTreeMap<Condition, Vec<Modes>> = BTreeMap::new();
         for (read, write) in
             reads.flat_map(|read| writes().map(move |write| (read.name, write.name)))
         {
@@ -288,7 +293,7 @@ impl<'a> Swarm<'a> {
         }
     }
 
-    fn draw_load(&self, variant: &mut RunSpec, object: Object, theme: Theme, rng: &mut Rng) {
+    fn draw_load(&self, variant: &mut Workload, object: Object, theme: Theme, rng: &mut Rng) {
         let shape = theme.load.shape(object.has_transactions() && !variant.has_single_accesses());
         let mut clients = self.base.clients.count;
         if self.varies(Aspect::Clients) {
@@ -342,7 +347,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Draws the mix of operations, and the sizes of values and batches. Returns the size of values.
-    fn draw_writes(&self, variant: &mut RunSpec, has_cas: bool, load: Load, rng: &mut Rng) -> u32 {
+    fn draw_writes(&self, variant: &mut Workload, has_cas: bool, load: Load, rng: &mut Rng) -> u32 {
         let (read, write, cas) = match load {
             Load::Quiet => (1, 1, 0),
             Load::Steady => (1, 2, 0),
@@ -367,7 +372,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Gives the servers the settings that the activity needs, and perhaps small values for others.
-    fn draw_settings(&self, variant: &mut RunSpec, Theme { activity, .. }: Theme, rng: &mut Rng) {
+    fn draw_settings(&self, variant: &mut Workload, Theme { activity, .. }: Theme, rng: &mut Rng) {
         if !self.varies(Aspect::Settings) {
             return;
         }
@@ -386,7 +391,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Shortens the timeouts of the servers in most runs. Returns the milliseconds that a failover then takes.
-    fn draw_timeouts(&self, variant: &mut RunSpec, rng: &mut Rng) -> u64 {
+    fn draw_timeouts(&self, variant: &mut Workload, rng: &mut Rng) -> u64 {
         let settings = &mut cluster(variant).spec_mut().server_settings;
         if let Some((short, failover)) = self.internals.short_timeouts
             && self.varies(Aspect::Settings)
@@ -402,7 +407,7 @@ impl<'a> Swarm<'a> {
     }
 
     /// Deletes can hide a lost write, and they switch the check of versions off. So most runs have none.
-    fn draw_deletes(&self, variant: &mut RunSpec, load: Load, rng: &mut Rng) {
+    fn draw_deletes(&self, variant: &mut Workload, load: Load, rng: &mut Rng) {
         let is_possible = self.varies(Aspect::Values)
             && !variant.is_described()
             && variant.clients.registers.object == Object::Register
@@ -414,7 +419,7 @@ impl<'a> Swarm<'a> {
 
     /// After one stale read, sequential consistency cannot be decided with deletes or compare-and-sets. So only runs that are
     /// unlikely to have one keep them: those whose reads ask the leader, and in which no replaced leader lives on.
-    fn keep_decidable(&self, variant: &mut RunSpec, promised: Condition) {
+    fn keep_decidable(&self, variant: &mut Workload, promised: Condition) {
         let asks_leader = self
             .real
             .system
@@ -436,7 +441,7 @@ impl<'a> Swarm<'a> {
         }
     }
 
-    fn set_times(&self, variant: &mut RunSpec, theme: Theme) {
+    fn set_times(&self, variant: &mut Workload, theme: Theme) {
         let (slowness, clients) = (self.scale.slowness, &mut variant.clients);
         if self.varies(Aspect::Time) {
             let has_upgrade = self.real.spec().programs.upgrade_to.is_some();

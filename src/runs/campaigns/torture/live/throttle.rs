@@ -1,9 +1,8 @@
 //! When a campaign begins another run: while the machine has room for it, and the time limit will not discard it.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_platform::os::kernel_file;
@@ -19,7 +18,7 @@ pub(super) struct Throttle {
     deadline: Option<Instant>,
     /// By workload, the nanoseconds that each run took beyond the time of its load, in ascending order. A limit on its operations makes
     /// that negative.
-    overheads: SortedMap<usize, Vec<i64>>,
+    overheads: BTreeMap<usize, Vec<i64>>,
 }
 
 /// The load average of the last minute, per core. Both are those of the host, also in a container.
@@ -35,13 +34,13 @@ pub(super) fn load_per_core() -> Option<f64> {
 
 impl Throttle {
     pub(super) fn new(jobs: usize, deadline: Option<Instant>) -> Self {
-        Self { jobs_max: jobs, jobs, deadline, overheads: SortedMap::new() }
+        Self { jobs_max: jobs, jobs, deadline, overheads: BTreeMap::new() }
     }
 
     pub(super) fn note_run(&mut self, workload: usize, took: Duration, load_time: Nanos) {
         let overheads = self.overheads.entry(workload).or_default();
         overheads.push((took.as_nanos() as i64).saturating_sub_unsigned(load_time));
-        overheads.stable_sort();
+        overheads.sort_unstable();
     }
 
     /// Adapts the number of clusters after a run. Returns whether the machine is overloaded.

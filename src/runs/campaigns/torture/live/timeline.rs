@@ -1,7 +1,7 @@
 //! What the text of a finding takes from the merged log of its run.
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_nodes::live::{LEADER, LogLine, NEMESIS};
@@ -34,9 +34,9 @@ pub(super) struct Timeline {
     pub(super) events: Vec<(Nanos, String, String)>,
     leaders: Vec<(Nanos, String)>,
     /// By template: its level, the number of its lines, and the nearest of them with its time.
-    warnings: SortedMap<String, (Level, u64, Nanos, String)>,
+    warnings: BTreeMap<String, (Level, u64, Nanos, String)>,
     /// By source, the template of its last line, if that has become the nearest one.
-    quoting: SortedMap<String, String>,
+    quoting: BTreeMap<String, String>,
     /// The time from which lines are near or far.
     moment: Nanos,
     pub(super) end: Nanos,
@@ -108,7 +108,7 @@ impl Timeline {
         });
         let mut chosen: Vec<_> =
             all.into_iter().take(WARNINGS_MAX).map(|(.., at, line)| (*at, line.as_str())).collect();
-        chosen.stable_sort();
+        chosen.sort_unstable();
         chosen
     }
 

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::warn_once;
 use quorate_harness::world::LiveError;
-use quorate_knowledge::workloads::{Aspect, RunSpec};
+use quorate_knowledge::workloads::{Aspect, Workload};
 use quorate_nodes::live::ClusterSlot;
 use rustc_hash::FxHashSet;
 
@@ -51,7 +51,7 @@ pub struct Choices {
 /// A trial that has been drawn.
 struct Trial {
     number: u64,
-    variant: RunSpec,
+    variant: Workload,
     recipe: Recipe,
     episodes: Episodes,
     /// As it was when the trial was drawn.
@@ -67,7 +67,7 @@ struct Trial {
 }
 
 impl Trial {
-    fn new(number: u64, variant: RunSpec, recipe: Recipe, dir: PathBuf) -> Self {
+    fn new(number: u64, variant: Workload, recipe: Recipe, dir: PathBuf) -> Self {
         Self {
             number,
             variant,
@@ -92,7 +92,7 @@ struct State<'a> {
     /// By workload, once it is measured.
     elections: Vec<Option<Election>>,
     /// By workload, its first run if that is a probe.
-    probes: Vec<Option<RunSpec>>,
+    probes: Vec<Option<Workload>>,
     choices: &'a Choices,
     /// The numbers of the trials that have begun, also in an earlier part of the campaign.
     begun: FxHashSet<u64>,
@@ -101,7 +101,7 @@ struct State<'a> {
 }
 
 /// Whether the faults of a variant are episodes, or have come from the grammar.
-fn has_schedule(base: &RunSpec, variant: &RunSpec) -> bool {
+fn has_schedule(base: &Workload, variant: &Workload) -> bool {
     base.varied.contains(&Aspect::Faults) && variant.runbook().is_none() && !variant.is_probe()
 }
 
@@ -287,7 +287,6 @@ impl State<'_> {
 
 impl LiveCampaign {
     /// Like [`Self::run_plan`], with the tally of these rows.
-    #[doc(hidden)]
     pub fn continue_from(
         &self,
         mut tally: Tally,

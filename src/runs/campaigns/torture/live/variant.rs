@@ -6,14 +6,13 @@
 
 use std::ops::RangeInclusive;
 
-use quorate_harness::compat::release::before_0_2;
 use quorate_harness::generator::Pace;
 use quorate_harness::latency::Latency;
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, Staleness, Targets};
 use quorate_harness::program::{Interface, Program};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::rng::{Rng, Seed};
-use quorate_knowledge::workloads::{Clients, RunSpec};
+use quorate_knowledge::workloads::{Clients, Workload};
 use rand::RngExt as _;
 
 use crate::campaigns::torture::swarm::{scale, some};
@@ -50,7 +49,7 @@ const COUNT_MAX: u32 = 256;
 const HOPS: RangeInclusive<u64> = 12..=18;
 
 /// Draws the variant for a workload's run number `turn`.
-pub(super) fn draw(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
+pub(super) fn draw(base: &Workload, turn: u64, seed: Seed) -> Workload {
     let rng = &mut seed.fork("swarm");
     let isolation = (base.nemesis.iter())
         .find(|it| {
@@ -79,7 +78,7 @@ pub(super) fn draw(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
     };
     let stale = stale_messages(base, &nemesis, turn);
     nemesis.extend(stale);
-    RunSpec { nemesis, sim, clients: draw_clients(base.clients.clone(), aim, rng), ..base.clone() }
+    Workload { nemesis, sim, clients: draw_clients(base.clients.clone(), aim, rng), ..base.clone() }
 }
 
 fn draw_clients(mut clients: Clients, aim: Aim, rng: &mut Rng) -> Clients {
@@ -111,14 +110,14 @@ fn draw_clients(mut clients: Clients, aim: Aim, rng: &mut Rng) -> Clients {
 }
 
 /// Whether the leader is known, and the fault could hit it alone anyway.
-fn may_hit_leader(base: &RunSpec, fault: &FaultSchedule) -> bool {
+fn may_hit_leader(base: &Workload, fault: &FaultSchedule) -> bool {
     base.program().is_none_or(Program::has_leader)
         && fault.targets.iter().any(|it| matches!(it, Targets::One | Targets::Leader))
         && fault.kind.targets.contains(&Targets::Leader)
         && fault.directions.role.is_none()
 }
 
-fn draw_faults(base: &RunSpec, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
+fn draw_faults(base: &Workload, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
     let all: Vec<&FaultSchedule> = base.nemesis.iter().collect();
     // The steps of a sequence only make sense together.
     let has_sequence = all.iter().any(|fault| fault.directions.after.is_some());
@@ -137,7 +136,7 @@ fn draw_faults(base: &RunSpec, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
 }
 
 /// Whether Quorate carries the messages between nodes.
-pub(super) fn has_messages(workload: &RunSpec) -> bool {
+pub(super) fn has_messages(workload: &Workload) -> bool {
     workload.program().is_some_and(|it| matches!(it.interface, Interface::Maelstrom(_)))
 }
 
@@ -153,7 +152,7 @@ pub(super) fn stretch(fault: &mut FaultSchedule, rng: &mut Rng) {
 }
 
 /// Slows all links down for most of a run, which makes races between messages likely.
-fn slow_links(base: &RunSpec, rng: &mut Rng) -> Option<FaultSchedule> {
+fn slow_links(base: &Workload, rng: &mut Rng) -> Option<FaultSchedule> {
     let (kind, timeout) = (&FaultKind::SLOW_LINKS, base.sim.timeout);
     let value =
         (timeout / rng.random_range(HOPS)).checked_div(base.sim.network.latency.middle())?;
@@ -169,7 +168,7 @@ fn slow_links(base: &RunSpec, rng: &mut Rng) -> Option<FaultSchedule> {
 }
 
 /// Whether the workload names this fault of single messages, or has a network that could do the same by chance.
-fn allows(base: &RunSpec, kind: &FaultKind) -> bool {
+fn allows(base: &Workload, kind: &FaultKind) -> bool {
     let network = &base.sim.network;
     let has = |kind: &FaultKind| base.nemesis.iter().any(|fault| fault.kind == kind);
     let is_implied = match kind.staleness() {
@@ -178,12 +177,11 @@ fn allows(base: &RunSpec, kind: &FaultKind) -> bool {
         Some(Staleness::Replayed) => network.duplication > 0.0,
         _ => false,
     };
-    let is_implied = is_implied && !before_0_2();
     has(kind) || has_messages(base) && base.config.n > 1 && network.reordering && is_implied
 }
 
 /// Holds messages back or replays them for most of a run, unless its other faults already do.
-fn stale_messages(base: &RunSpec, others: &[FaultSchedule], turn: u64) -> Vec<FaultSchedule> {
+fn stale_messages(base: &Workload, others: &[FaultSchedule], turn: u64) -> Vec<FaultSchedule> {
     // Holding messages back slows a cluster down, and a replay of a lost message has the same effect.
     let is_spare = |kind: &FaultKind| {
         kind == &FaultKind::HOLD_MESSAGES
@@ -210,7 +208,7 @@ fn stale_messages(base: &RunSpec, others: &[FaultSchedule], turn: u64) -> Vec<Fa
 #[cfg(test)]
 mod tests {
 
-    use quorate_harness::support::sorted::SortedSet;
+    use std::collections::BTreeSet;
 
     use super::super::tests::{RAFT, parsed};
     use super::*;
@@ -250,7 +248,7 @@ mod tests {
             let base = parsed(&format!("[maelstrom]\nstart = \"x\"\n{more}"));
             let faults = (0..14).flat_map(|turn| draw(&base, turn, Seed(turn)).nemesis);
             let stale = faults.filter(|fault| fault.kind.staleness().is_some());
-            let names: SortedSet<_> = stale.map(|fault| fault.kind.name).collect();
+            let names: BTreeSet<_> = stale.map(|fault| fault.kind.name).collect();
             assert_eq!(names.into_iter().collect::<Vec<_>>(), expected, "{more}");
         }
     }

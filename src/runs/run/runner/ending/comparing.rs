@@ -1,23 +1,24 @@
 //! After the final reads, compares the nodes by reading one object through each of them. The final reads may have
 //! used only two nodes for an object, and may have given up a node that returned errors.
 
+use std::collections::BTreeMap;
+
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response, Version};
 use quorate_harness::protocol::{Key, NodeId, NodeSet};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::World;
 use quorate_knowledge::workloads::Target;
 
+use crate::evidence::{Absence, Disagreement};
 use crate::run::runner::phase::Phase;
 use crate::run::runner::{AnyWorld, RECONNECT, RunError, Runner, Watch};
-use crate::timing::{Absence, Disagreement};
 
 /// The pauses between rounds of reads double up to this length.
 const PAUSE_MOST: Nanos = 2 * SECOND;
 
 /// How each node has answered.
-type Responses = SortedMap<NodeId, (EventKind, Response)>;
+type Responses = BTreeMap<NodeId, (EventKind, Response)>;
 
 /// One read of an object through each of some nodes.
 struct Round {
@@ -50,13 +51,11 @@ pub(in crate::run) fn compare_nodes(
     let (now, timeout) = (runner.world.now(), runner.workload.clients.restart_timeout);
     let until = healed_at.saturating_add(timeout);
     if let Some(key) = runner.evidence.denied {
-        runner.evidence.timing.service.store.absence =
-            absence(runner, key, (healed_at, until), watch)?;
+        runner.evidence.store.absence = absence(runner, key, (healed_at, until), watch)?;
     }
-    if runner.evidence.timing.service.store.absence.is_none() {
+    if runner.evidence.store.absence.is_none() {
         let until = until.max(now.saturating_add(timeout / 2));
-        runner.evidence.timing.service.store.disagreement =
-            disagreement(runner, silent, until, watch)?;
+        runner.evidence.store.disagreement = disagreement(runner, silent, until, watch)?;
     }
     Ok(())
 }
@@ -159,7 +158,7 @@ fn round(
         left[usize::from(node) % workers].push(node);
     }
     let action = Action::read_of(runner.workload.clients.registers.object);
-    let mut round = Round { read: Operation { key, action }, left, responses: SortedMap::new() };
+    let mut round = Round { read: Operation { key, action }, left, responses: BTreeMap::new() };
     // Each read ends with the timeout of its client at the latest.
     runner.carry_out(&mut round, Nanos::MAX, watch)?;
     Ok((!runner.has_stopped()).then_some(round.responses))

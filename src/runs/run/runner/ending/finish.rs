@@ -53,7 +53,7 @@ pub(super) fn finish(
     let is_read = clients.final_reads || has_end;
     let is_unreadable = runner.clients.final_nodes.is_some_and(NodeSet::is_empty);
     // Experiments have waited for these nodes already.
-    let is_stuck = runner.evidence.timing.service.store.lasting_outage.is_some();
+    let is_stuck = runner.evidence.store.lasting_outage.is_some();
     if runner.has_stopped() || is_stuck || is_unreadable || !is_read && clients.recovery.is_none() {
         return Ok((None, None));
     }
@@ -110,7 +110,7 @@ pub(super) fn finish(
     if is_read && !has_end {
         compare_nodes(runner, begun, silent, watch)?;
     }
-    let store = &runner.evidence.timing.service.store;
+    let store = &runner.evidence.store;
     if is_read && runner.evidence.has_succeeded() && store.absence.is_none() {
         real::compare_replicas(runner, silent, watch)?;
     }

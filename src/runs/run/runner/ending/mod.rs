@@ -48,7 +48,7 @@ fn heal_all(runner: &mut Runner<'_, impl AnyWorld>, watch: Watch<'_>) -> Result<
     let (now, service) = (runner.world.now(), &mut runner.evidence.timing.service);
     service.ended_at = now;
     service.failovers = runner.world.failovers();
-    service.store.has_kept_its_leader =
+    runner.evidence.store.has_kept_its_leader =
         runner.world.servers().is_some_and(|servers| servers.leaders_so_far().len() == 1);
     service.split(now);
     service.availability.iter_mut().for_each(|seen| seen.is_over = true);
@@ -82,10 +82,10 @@ fn into_run<W: AnyWorld>(
     let service = &mut evidence.timing.service;
     if supervision.stopped_at.is_none() {
         // The judge decides whether they are lost.
-        service.store.missing_writes = None;
+        evidence.store.missing_writes = None;
     }
-    service.store.contradictions = evidence.versions.finish();
-    service.store.are_nodes_unconnected = world.are_nodes_unconnected();
+    evidence.store.contradictions = evidence.versions.finish();
+    evidence.store.are_nodes_unconnected = world.are_nodes_unconnected();
     let duration = world.now();
     let windows = faults.take_windows(duration, &world.unconfirmed());
     service.directed_faults = windows
@@ -115,6 +115,7 @@ fn into_run<W: AnyWorld>(
         final_reads,
         recovery,
         timing: evidence.timing,
+        evidence: evidence.store,
         seen: evidence.seen,
         stopped_at: supervision.stopped_at,
         trace: None,

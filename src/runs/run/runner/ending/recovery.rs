@@ -3,7 +3,7 @@
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Procedure, Response, Transaction};
 use quorate_harness::generator::Writers;
-use quorate_harness::nemesis::{Change, Directions, Fault, FaultKind, Targets};
+use quorate_harness::nemesis::{Directions, Fault, FaultAction, FaultKind, Targets};
 use quorate_harness::protocol::{Key, NodeId, Value};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
@@ -129,7 +129,7 @@ pub(super) fn recover_without_some(
         kind: &FaultKind::PARTITION,
         targets,
         is_end: false,
-        change: Change::Cut(cut),
+        change: FaultAction::Cut(cut),
     };
     runner.apply(&fault)?;
     let recovery = recover(runner, within, 0, watch)?;

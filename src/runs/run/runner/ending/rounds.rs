@@ -17,12 +17,12 @@ use quorate_knowledge::workloads::{DurabilityPromise, Expectation, Target};
 use super::finish::FinalReads;
 use super::reading::Reading;
 use super::to_the_end::ReadingToTheEnd;
+use crate::evidence::{MissingWrites, Remains};
 use crate::run::runner::acknowledged::Probing;
 use crate::run::runner::awaited::Awaited;
 use crate::run::runner::notices::notify_of_wait;
 use crate::run::runner::runbook::repair_finally;
 use crate::run::runner::{AnyWorld, RunError, Runner, Watch, real};
-use crate::timing::{MissingWrites, Remains};
 
 /// If replicas disagree, the final reads are repeated after pauses that double, until the total pause reaches this
 /// fraction (1/n) of the restart timeout.
@@ -131,7 +131,7 @@ pub(in crate::run) fn read_everything(
                 runner.real.note_wrong_reads();
             }
             runner.evidence.timing.service.final_rounds.push(from..runner.recorder.position());
-            runner.evidence.timing.service.store.of_other_shards.push(reading.of_other_shards());
+            runner.evidence.store.of_other_shards.push(reading.of_other_shards());
             note_stored_siblings(runner);
             note_lag(runner, &missing(runner, &reading));
             note_remains(runner, &reading);
@@ -229,7 +229,7 @@ fn is_loss_by_failover(
 fn note_missing(runner: &mut Runner<'_, impl AnyWorld>, count: usize, waited: Nanos) {
     if !runner.has_stopped() && runner.workload.is_real() {
         let missing = MissingWrites { count: count as u64, waited_ns: waited };
-        runner.evidence.timing.service.store.missing_writes = (count > 0).then_some(missing);
+        runner.evidence.store.missing_writes = (count > 0).then_some(missing);
     }
 }
 
@@ -301,8 +301,7 @@ fn wait_for_writes(
     }
     let (test, clients) = (runner.workload.durability(), runner.workload.clients.clone());
     // After a repair, no write is on its way.
-    let is_repaired =
-        runner.workload.is_described() && runner.evidence.timing.service.store.is_repaired;
+    let is_repaired = runner.workload.is_described() && runner.evidence.store.is_repaired;
     // Eventual consistency lets an older write win, but not a register be empty or a set lack an element.
     let is_gone = clients.registers.object != Object::Register
         || missed.values().any(Option::is_none) && !is_repaired;
@@ -365,7 +364,7 @@ fn probe_for_lag(
 fn note_lag(runner: &mut Runner<'_, impl AnyWorld>, missing: &[Key]) {
     let Some(awaited) = &runner.evidence.awaited else { return };
     let lagging = missing.iter().copied().filter(|key| !awaited.has_passed(*key));
-    runner.evidence.timing.service.store.lagging = lagging.collect();
+    runner.evidence.store.lagging = lagging.collect();
 }
 
 /// Notes what transactions have left of their writes. An isolation level may allow reads to miss them.
@@ -379,7 +378,7 @@ fn note_remains(runner: &mut Runner<'_, impl AnyWorld>, reading: &Reading) {
         awaited.tested().filter(|(key, _)| reading.has_read(*key)).map(|(key, is_empty)| {
             (key, Remains { missing: missing.remove(&key).unwrap_or_default(), is_empty })
         });
-    runner.evidence.timing.service.store.remains = remains.collect();
+    runner.evidence.store.remains = remains.collect();
 }
 
 /// Drains all queues, or reads all logs, after a pause. Those that lack an acknowledged element are read again after
@@ -449,5 +448,5 @@ pub(super) fn note_stored_siblings(runner: &mut Runner<'_, impl AnyWorld>) {
     }
     let of_key = |key: &Key| Some((key.to_string(), runner.world.stored_siblings(*key)?));
     let all: Option<_> = runner.evidence.keys.iter().map(of_key).collect();
-    runner.evidence.timing.service.store.stored_siblings.extend(all);
+    runner.evidence.store.stored_siblings.extend(all);
 }

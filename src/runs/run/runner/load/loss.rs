@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::generator::{Arrival, Arrivals, Function};
-use quorate_harness::nemesis::{Change, Fault, FaultKind};
+use quorate_harness::nemesis::{Fault, FaultAction, FaultKind};
 use quorate_harness::protocol::{Key, NodeId, NodeSet, Value};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use serde::Serialize;
 
 use super::super::phase::Phase;
@@ -89,7 +89,7 @@ impl Phase for Searching<'_> {
 /// Fails the leader, or else the last node with clients. `load` gives the routing, and the keys of logs.
 pub(crate) fn count_lost_writes(
     world: &mut dyn World,
-    workload: &RunSpec,
+    workload: &Workload,
     load: &Load,
     seed: Seed,
     watch: Watch<'_>,
@@ -116,9 +116,11 @@ pub(crate) fn count_lost_writes(
     let victim = runner.world.any_leader().or(load.routing.nodes.iter().last()).unwrap_or(0);
     let others = NodeSet::first(n).without(victim);
     let links = others.iter().flat_map(|other| [(other, victim), (victim, other)]);
-    let cut = Fault::of(&FaultKind::PARTITION, Change::Cut(links.collect()));
-    let kill =
-        Fault::of(&FaultKind::CRASH, Change::Kill { nodes: vec![victim], lose_unsynced: false });
+    let cut = Fault::of(&FaultKind::PARTITION, FaultAction::Cut(links.collect()));
+    let kill = Fault::of(
+        &FaultKind::CRASH,
+        FaultAction::Kill { nodes: vec![victim], lose_unsynced: false },
+    );
     runner.apply(&cut)?;
     await_upkeep(&mut runner, false, watch)?;
     write_evenly(&mut runner, &mut clients, load, 1, watch)?;

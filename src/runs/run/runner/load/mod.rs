@@ -22,7 +22,7 @@ use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::{Traffic, World};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use rustix::time::{ClockId, clock_gettime};
 
 use self::dispatch::{Batch, Dispatcher, dispatch};
@@ -92,7 +92,7 @@ pub(crate) struct Observed {
 /// Runs a load with the clients, the faults and the final reads of a workload.
 pub(crate) fn offer(
     world: &mut dyn World,
-    workload: &RunSpec,
+    workload: &Workload,
     load: &Load,
     seed: Seed,
     watch: Watch<'_>,

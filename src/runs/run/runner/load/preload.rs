@@ -8,7 +8,7 @@ use quorate_harness::protocol::{Key, Value};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use super::dispatch::Dispatcher;
 use super::{Load, RunError, Runner, Watch, connect, write_once};
@@ -55,7 +55,7 @@ pub(crate) struct Stall {
 /// Writes all keys of a load, and none of its operations. It goes on as long as any write succeeds now and then.
 pub(crate) fn preload(
     world: &mut dyn World,
-    workload: &RunSpec,
+    workload: &Workload,
     load: &Load,
     watch: Watch<'_>,
 ) -> Result<Preloaded, RunError> {

@@ -11,17 +11,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_harness::nemesis::{Change, Fault, FaultKind};
+use quorate_harness::nemesis::{Fault, FaultAction, FaultKind};
 use quorate_harness::protocol::{Key, NodeId, NodeSet, Object};
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::world::World;
 
 use super::final_writes::WritePaths;
 use super::inspecting::{compare_replicas, refusing_nodes};
 use super::unrecorded::{final_write, invoke_unrecorded};
+use crate::evidence::{AuditRestart, ReplicaComparison};
 use crate::run::runner::{AnyWorld, FinalReads, RECONNECT, RunError, Runner, Stage, Watch, ending};
-use crate::timing::{AuditRestart, ReplicaComparison};
 
 /// The distance of markers from the keys of clients. Final reads may still take some new keys.
 const MARKER_OFFSET: Key = 10_000;
@@ -47,7 +46,7 @@ impl AuditState {
 }
 
 fn crash(nodes: NodeSet) -> Option<Fault> {
-    let kill = Change::Kill { nodes: nodes.iter().collect(), lose_unsynced: false };
+    let kill = FaultAction::Kill { nodes: nodes.iter().collect(), lose_unsynced: false };
     (!nodes.is_empty()).then(|| Fault::of(&FaultKind::CRASH, kill))
 }
 
@@ -115,7 +114,7 @@ pub(super) fn restart_and_read_again(
     runner.supervision.stage = Stage::FinalReads;
     ending::read_everything(runner, reads, &mut BTreeSet::new(), silent, true, watch)?;
     ending::compare_nodes(runner, restarted_at, silent, watch)?;
-    if runner.evidence.timing.service.store.absence.is_none() {
+    if runner.evidence.store.absence.is_none() {
         compare_replicas(runner, silent, watch)?;
     }
     runner.drain(watch)
@@ -123,7 +122,7 @@ pub(super) fn restart_and_read_again(
 
 /// A restart might cure a cluster that is not sound, and so hide what is wrong.
 fn seems_sound(runner: &mut Runner<'_, impl AnyWorld>, watch: Watch<'_>) -> Result<bool, RunError> {
-    let store = &runner.evidence.timing.service.store;
+    let store = &runner.evidence.store;
     let has_doubts = runner.real.audit.were_reads_wrong
         || runner.evidence.versions.is_contradicted()
         || store.missing_writes.is_some()
@@ -157,7 +156,7 @@ fn choose_feeder(runner: &mut Runner<'_, impl AnyWorld>) -> Option<(NodeId, Node
     }
     let leader = runner.world.leader();
     let mut nodes: Vec<NodeId> = (0..n).collect();
-    nodes.stable_sort_by_key(|node| runner.real.audit.suffered.get(node));
+    nodes.sort_by_key(|node| runner.real.audit.suffered.get(node));
     let has_fixed_leader = runner.workload.real()?.system.internals.has_fixed_leader;
     let feeder = if has_fixed_leader { leader? } else { *nodes.last()? };
     // Without the leader, the markers would have to wait for an election.
@@ -170,8 +169,7 @@ pub(in crate::run) fn restart_all(
     runner: &mut Runner<'_, impl AnyWorld>,
     watch: Watch<'_>,
 ) -> Result<bool, RunError> {
-    let is_due = runner.workload.audit_restarts_nodes()
-        && runner.evidence.timing.service.store.restart.is_none();
+    let is_due = runner.workload.audit_restarts_nodes() && runner.evidence.store.restart.is_none();
     if !is_due
         || runner.has_stopped()
         || runner.clients.final_nodes.is_some()
@@ -212,7 +210,7 @@ pub(in crate::run) fn restart_all(
         restart.fed = Some((first, lagging));
     }
     start_nodes(runner, last)?;
-    runner.evidence.timing.service.store.restart = Some(restart);
+    runner.evidence.store.restart = Some(restart);
     Ok(true)
 }
 

@@ -4,7 +4,7 @@ use quorate_harness::client::{Response, corrupt_text};
 use quorate_harness::program::Interface;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::text::warn_once;
-use quorate_knowledge::workloads::{RunSpec, Target};
+use quorate_knowledge::workloads::{Target, Workload};
 
 /// What is known of the client of a real store.
 #[derive(Debug, Clone, Copy)]
@@ -16,7 +16,7 @@ pub(super) struct CorruptReads {
 
 impl CorruptReads {
     /// `None` if the store is simulated.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         // The user's statements may select a wrong column, and an HTTP server may wrap its values.
         let is_untried = match &workload.target {
             Target::Simulated => return None,

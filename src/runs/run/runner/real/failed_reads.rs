@@ -82,7 +82,7 @@ pub(super) fn repeat_failed_reads(
         {
             let waited = runner.world.now() - begun;
             if waited >= limit || !watch(runner.progress()) {
-                runner.evidence.timing.service.store.unreadable = Some((node, key, error));
+                runner.evidence.store.unreadable = Some((node, key, error));
                 return Ok(());
             }
             back_off(runner, (waited, limit), "every node to serve reads again")?;

@@ -8,8 +8,8 @@ use quorate_harness::world::World;
 
 use super::inspecting::refusing_nodes;
 use super::unrecorded::{back_off, final_write, invoke_unrecorded};
+use crate::evidence::FinalWrites;
 use crate::run::runner::{AnyWorld, RunError, Runner, Watch, ending};
-use crate::timing::FinalWrites;
 
 /// The number of keys whose last writer is remembered.
 const KEYS_MAX: usize = 1000;
@@ -95,7 +95,7 @@ pub(super) fn write_through_each_node(
         result.is_complete = unwritten.is_empty() && !nodes.clone().any(is_lacking);
         result.waited = runner.world.now() - begun;
         if result.is_complete || result.waited >= limit || !watch(runner.progress()) {
-            runner.evidence.timing.service.store.final_writes = Some(result);
+            runner.evidence.store.final_writes = Some(result);
             return Ok(());
         }
         back_off(runner, (result.waited, limit), "the cluster to accept writes again")?;

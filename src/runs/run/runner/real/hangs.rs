@@ -6,13 +6,13 @@ use quorate_harness::client::{Action, Operation};
 use quorate_harness::protocol::{Key, NodeId, Object};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::{RunSpec, Target};
+use quorate_knowledge::workloads::{Target, Workload};
 use quorate_nodes::live::LONG_TIMEOUT;
 
 use super::siblings::is_readable;
 use super::unrecorded::{back_off, final_write, invoke_unrecorded_by};
+use crate::evidence::Hang;
 use crate::run::runner::{AnyWorld, RunError, Runner, Watch, Worker};
-use crate::timing::Hang;
 
 /// A node, and whether an operation through it is a write.
 type Path = (NodeId, bool);
@@ -27,7 +27,7 @@ pub(super) struct Stalls {
 
 impl Stalls {
     /// `None` unless Quorate has started the nodes. Others may have faults that it knows nothing of.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         let is_own =
             matches!(&workload.target, Target::Installed(real) if !real.spec.clients.is_timed);
         (is_own && workload.clients.registers.object == Object::Register).then(Self::default)
@@ -72,7 +72,7 @@ pub(super) fn look_for_hang(
         if (is_write || is_readable(runner, key))
             && let Some(hang) = hang_of(runner, node, operation, watch)?
         {
-            runner.evidence.timing.service.store.hang = Some(hang);
+            runner.evidence.store.hang = Some(hang);
             break;
         }
     }

@@ -30,11 +30,11 @@ pub(in crate::run) fn must_be_intact(runner: &Runner<'_, impl AnyWorld>) -> bool
 /// Notes the nodes that have reported corruption, have crashed with an excuse, or have refused a damaged file.
 pub(in crate::run) fn read_logs(runner: &mut Runner<'_, impl AnyWorld>) {
     let crashes = runner.world.servers().map(|servers| servers.excused_crashes());
-    runner.evidence.timing.service.store.excused_crashes = crashes.unwrap_or_default();
-    runner.evidence.timing.service.store.refusing = refusing_nodes(runner);
+    runner.evidence.store.excused_crashes = crashes.unwrap_or_default();
+    runner.evidence.store.refusing = refusing_nodes(runner);
     let reports = runner.world.servers().map(|servers| servers.corruption_reports());
     if let Some(reports) = reports.filter(|_| must_be_intact(runner)) {
-        runner.evidence.timing.service.store.corruption_reports = reports;
+        runner.evidence.store.corruption_reports = reports;
     }
 }
 
@@ -52,12 +52,12 @@ pub(in crate::run) fn compare_replicas(
     }
     if runner.workload.real().is_some_and(|real| real.system.upkeep.is_some()) {
         // The replicas of a server of the user cannot be read, so a further repair would show nothing.
-        if runner.workload.is_described() && runner.evidence.timing.service.store.is_repaired {
+        if runner.workload.is_described() && runner.evidence.store.is_repaired {
             return Ok(());
         }
         // The replicas of a quorum store only have to be equal after a repair.
         repair_finally(runner, watch)?;
-        if !runner.evidence.timing.service.store.is_repaired {
+        if !runner.evidence.store.is_repaired {
             return Ok(());
         }
     }
@@ -82,7 +82,7 @@ pub(in crate::run) fn compare_replicas(
         let replicas = read_replicas(runner, silent, &mut time_left);
         let round = Round { replicas, marker: marker.as_deref(), time: begun..runner.world.now() };
         if let Some(result) = comparison.add(&round, time_left == 0) {
-            runner.evidence.timing.service.store.replicas = result;
+            runner.evidence.store.replicas = result;
             break;
         }
         if comparison.needs_marker() {

@@ -1,7 +1,7 @@
 //! Ends the isolation of a follower once it needs a snapshot to catch up.
 
 use quorate_harness::nemesis::{Fault, FaultKind};
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 /// Counts the writes that the isolated node misses.
 #[derive(Debug, Clone, Copy)]
@@ -13,7 +13,7 @@ pub(super) struct Isolation {
 
 impl Isolation {
     /// `None` unless the workload has that fault.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         workload.nemesis.iter().find(|fault| *fault.kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT)?;
         Some(Self { needed: workload.real()?.snapshot_transfer()?.0, missed: None })
     }

@@ -10,8 +10,8 @@ use quorate_platform::process::ThreadWaits;
 
 use super::must_be_intact;
 use super::unrecorded::invoke_unrecorded_by;
+use crate::evidence::LastingOutage;
 use crate::run::runner::{AnyWorld, RunError, Runner, Watch};
-use crate::timing::LastingOutage;
 
 /// A shorter wait is no evidence, since servers back off for tens of seconds before they dial a peer again.
 const WAIT_MIN: Nanos = 60 * SECOND;
@@ -69,7 +69,7 @@ pub(in crate::run) fn confirm_outage(
         }
     }
     let (function, waited) = (operation.action.name(), waited / SECOND * SECOND);
-    runner.evidence.timing.service.store.lasting_outage =
+    runner.evidence.store.lasting_outage =
         last_error.map(|error| LastingOutage { nodes, function, waited, error });
     Ok(())
 }

@@ -50,7 +50,7 @@ use quorate_harness::protocol::{Key, NodeId};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::World as _;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use self::audit::AuditState;
 use self::corrupt_reads::CorruptReads;
@@ -93,7 +93,7 @@ pub(super) struct RealChecks {
 }
 
 impl RealChecks {
-    pub(super) fn new(workload: &RunSpec, seed: Seed) -> Self {
+    pub(super) fn new(workload: &Workload, seed: Seed) -> Self {
         Self {
             pacing: Pacing::new(workload),
             moments: Moments::new(workload, seed),
@@ -342,7 +342,7 @@ pub(super) fn check_at_the_end(
     moments::note_missed_moments(runner);
     let last_round = runner.evidence.timing.service.final_rounds.last();
     let settled = last_round.filter(|_| !is_down && !runner.has_stopped()).map(|round| round.start);
-    runner.evidence.timing.service.store.siblings = siblings::check_siblings(runner, settled);
+    runner.evidence.store.siblings = siblings::check_siblings(runner, settled);
     read_logs(runner);
     Ok(())
 }

@@ -3,16 +3,15 @@
 //! The first time that a fault waits for a learned line is a rehearsal: it only notes what the nodes of each role log. For
 //! example, a compaction may log "compacting" and "compacted". Later faults after a compaction each wait for one of the two.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use quorate_harness::nemesis::{After, CueOutcome, CuedStep, FaultSchedule, NodeRole, Trigger};
 use quorate_harness::protocol::{NodeId, NodeSet};
 use quorate_harness::support::rng::{Rng, Seed};
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use rand::RngExt as _;
 use rand::seq::IndexedMutRandom as _;
 
@@ -62,7 +61,7 @@ struct Wait {
     /// The activity at which it aims, and until when it waits for that. `None` unless its line is learned.
     activity: Option<(Activity, Nanos)>,
     /// The matching files of each node at the last look.
-    files: SortedMap<NodeId, Vec<PathBuf>>,
+    files: BTreeMap<NodeId, Vec<PathBuf>>,
 }
 
 /// A fault that has got its cue during an activity.
@@ -78,8 +77,8 @@ struct Strike {
 #[derive(Debug, Clone)]
 pub(super) struct Moments {
     /// The templates from before the first fault.
-    ordinary: Option<SortedSet<String>>,
-    learned: SortedMap<Occasion, Vec<LearnedLine>>,
+    ordinary: Option<BTreeSet<String>>,
+    learned: BTreeMap<Occasion, Vec<LearnedLine>>,
     waits: Vec<Wait>,
     strike: Option<Strike>,
     /// The lines that were read right after a strike, and that the next step may wait for.
@@ -112,13 +111,13 @@ impl Wait {
 
 impl Moments {
     /// `None` unless a fault has a cue, or makes clients pause.
-    pub(super) fn new(workload: &RunSpec, seed: Seed) -> Option<Box<Self>> {
+    pub(super) fn new(workload: &Workload, seed: Seed) -> Option<Box<Self>> {
         let directions = || workload.nemesis.iter().map(|fault| &fault.directions);
         directions().find(|own| own.cue.is_some() || own.is_quiet)?;
         let named = directions().filter_map(|own| own.cue.as_ref()?.trigger.as_ref());
         Some(Box::new(Self {
             ordinary: None,
-            learned: SortedMap::new(),
+            learned: BTreeMap::new(),
             waits: Vec::new(),
             strike: None,
             has_struck_blindly: false,
@@ -214,7 +213,7 @@ impl Moments {
 
 pub(super) fn note_missed_moments(runner: &mut Runner<'_, impl AnyWorld>) {
     let Some(moments) = &runner.real.moments else { return };
-    let store = &mut runner.evidence.timing.service.store;
+    let store = &mut runner.evidence.store;
     store.missed_cue = moments.missed();
     if moments.has_struck_blindly {
         let why =
@@ -282,7 +281,7 @@ pub(in crate::run) fn await_cue(runner: &mut Runner<'_, impl AnyWorld>, now: Nan
         role: fault.directions.role,
         goal,
         until,
-        files: SortedMap::new(),
+        files: BTreeMap::new(),
     });
     moments.look_at = now;
     true
@@ -380,6 +379,6 @@ pub(super) fn judge_strike(runner: &mut Runner<'_, impl AnyWorld>, at: Nanos) {
     moments.has_struck_blindly |= !activity.is_visible();
     if activity.was_disturbed(busy, hit, servers) {
         runner.world.note_fault("moment: that fault fell inside its activity".to_owned());
-        runner.evidence.timing.service.store.within_activity.insert(at);
+        runner.evidence.store.within_activity.insert(at);
     }
 }

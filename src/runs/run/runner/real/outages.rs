@@ -1,7 +1,8 @@
 //! Outages that clients see. They confirm a fault that nothing else can check.
 
+use std::collections::BTreeMap;
+
 use quorate_harness::protocol::NodeId;
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 
 /// An outage has at least this many failures in a row, over at least this time. A busy machine causes shorter ones.
@@ -22,7 +23,7 @@ struct Streak {
 
 /// For each node that has served reads, or writes, their failures since the last success.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Outages(SortedMap<(NodeId, bool), Option<Streak>>);
+pub(super) struct Outages(BTreeMap<(NodeId, bool), Option<Streak>>);
 
 impl Outages {
     /// Notes the completion of an operation.

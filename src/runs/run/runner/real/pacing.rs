@@ -4,7 +4,7 @@
 use quorate_harness::nemesis::{FaultKind, WaitFor};
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::World;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 
 use crate::run::runner::{AnyWorld, RECONNECT, Runner};
 
@@ -30,7 +30,7 @@ pub(super) struct Pacing {
 
 impl Pacing {
     /// `None` unless the nodes are those of a real system under a nemesis.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         workload.real().filter(|_| workload.runbook().is_none()).map(|_| Self::default())
     }
 

@@ -3,17 +3,18 @@
 //! In doubt, a node counts as reachable. It does if it ran at any moment of the operation, and if any chain of links led to it, in
 //! either direction.
 
+use std::collections::BTreeSet;
+
 use quorate_harness::client::Action;
-use quorate_harness::nemesis::{Change, Link, StoreEvent};
+use quorate_harness::nemesis::{FaultAction, Link, StoreEvent};
 use quorate_harness::protocol::{NodeId, NodeSet, Object};
 use quorate_harness::runbook::Runbook;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
-use quorate_knowledge::workloads::{RunSpec, Target};
+use quorate_knowledge::workloads::{Target, Workload};
 
+use crate::evidence::{Replicas, Shortfall};
 use crate::experiments::strict_quorums;
 use crate::run::runner::{AnyWorld, Runner, Worker};
-use crate::timing::{Replicas, Shortfall};
 
 /// A signal takes a moment to reach all threads of a node.
 const SIGNAL_TIME: Nanos = 100 * MILLISECOND;
@@ -23,7 +24,7 @@ const SIGNAL_TIME: Nanos = 100 * MILLISECOND;
 struct State {
     /// The nodes that are down or paused.
     absent: NodeSet,
-    cuts: SortedSet<Link>,
+    cuts: BTreeSet<Link>,
 }
 
 #[derive(Debug, Clone)]
@@ -40,7 +41,7 @@ pub(super) struct Reach {
 
 impl Reach {
     /// `None` unless the store has strict quorums, and Quorate has started all its nodes.
-    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
         // A benchmark injects some faults outside of its runs.
         if !matches!(&workload.target, Target::Installed(real) if !real.spec.clients.is_timed)
             || workload.clients.registers.object != Object::Register
@@ -63,26 +64,30 @@ impl Reach {
     }
 
     /// The same after a change; `None` if that alters the members, and perhaps the sizes of quorums.
-    pub(super) fn after(mut self, change: &Change, now: Nanos) -> Option<Self> {
+    pub(super) fn after(mut self, change: &FaultAction, now: Nanos) -> Option<Self> {
         self.earlier.push((now + SIGNAL_TIME, self.current.clone()));
         let State { absent, cuts } = &mut self.current;
         let set = |nodes: &[NodeId]| nodes.iter().copied().collect();
         match change {
-            Change::Cut(links) | Change::Isolate(_, links) => cuts.extend(links),
-            Change::Heal(links) => cuts.retain(|link| !links.contains(link)),
-            Change::Kill { nodes, .. } | Change::Pause(nodes) => *absent = absent.union(set(nodes)),
-            Change::Start(nodes) | Change::Resume(nodes) => *absent = absent.difference(set(nodes)),
-            Change::KillWhen { .. }
-            | Change::Stop(_)
-            | Change::Upgrade(_)
-            | Change::Damage(..)
-            | Change::FillDisks(_)
-            | Change::FreeDisks(_)
-            | Change::Event(StoreEvent::Restore(_)) => self.has_hidden_restarts = true,
-            Change::Wipe(_)
-            | Change::RemoveMembers(_)
-            | Change::AddMembers(_)
-            | Change::Event(
+            FaultAction::Cut(links) | FaultAction::Isolate(_, links) => cuts.extend(links),
+            FaultAction::Heal(links) => cuts.retain(|link| !links.contains(link)),
+            FaultAction::Kill { nodes, .. } | FaultAction::Pause(nodes) => {
+                *absent = absent.union(set(nodes));
+            }
+            FaultAction::Start(nodes) | FaultAction::Resume(nodes) => {
+                *absent = absent.difference(set(nodes));
+            }
+            FaultAction::KillWhen { .. }
+            | FaultAction::Stop(_)
+            | FaultAction::Upgrade(_)
+            | FaultAction::Damage(..)
+            | FaultAction::FillDisks(_)
+            | FaultAction::FreeDisks(_)
+            | FaultAction::Event(StoreEvent::Restore(_)) => self.has_hidden_restarts = true,
+            FaultAction::Wipe(_)
+            | FaultAction::RemoveMembers(_)
+            | FaultAction::AddMembers(_)
+            | FaultAction::Event(
                 StoreEvent::LoseDisk(..)
                 | StoreEvent::ComeBack(..)
                 | StoreEvent::SetReplicas(_)
@@ -91,15 +96,15 @@ impl Reach {
                 | StoreEvent::RemoveDead(_)
                 | StoreEvent::Join { .. },
             ) => return None,
-            Change::Own { kind, .. } if kind.restarts() => return None,
-            Change::SlowLinks { .. }
-            | Change::Own { .. }
-            | Change::SetClocks(_)
-            | Change::SlowDisks { .. }
-            | Change::Messages(_)
-            | Change::Maintain(..)
-            | Change::EndMaintenance(..)
-            | Change::Event(
+            FaultAction::Own { kind, .. } if kind.restarts() => return None,
+            FaultAction::SlowLinks { .. }
+            | FaultAction::Own { .. }
+            | FaultAction::SetClocks(_)
+            | FaultAction::SlowDisks { .. }
+            | FaultAction::Messages(_)
+            | FaultAction::Maintain(..)
+            | FaultAction::EndMaintenance(..)
+            | FaultAction::Event(
                 StoreEvent::BackUp(_)
                 | StoreEvent::Repair
                 | StoreEvent::EndRepair
@@ -152,7 +157,7 @@ pub(super) fn check_reach(runner: &mut Runner<'_, impl AnyWorld>, worker: Worker
         real.spec.clients.program.is_some() || real.spec.observed.was_redirected.get().is_some();
     let running = reach.running(begun);
     let reachable = if may_roam { running } else { reach.connected(node, begun) };
-    let store = &mut runner.evidence.timing.service.store;
+    let store = &mut runner.evidence.store;
     if reachable != reach.nodes && runner.recorder.keeps_history() {
         store.replicas_by_call.insert(call, Replicas::Reachable(reachable));
     }
@@ -194,20 +199,20 @@ mod tests {
         for seed in 0..3000 {
             let rng = &mut Seed(seed).fork("reach");
             let (mut reach, mut paused, mut cuts) =
-                (Reach::of(N, [2, 2]), SortedSet::new(), SortedSet::new());
+                (Reach::of(N, [2, 2]), BTreeSet::new(), BTreeSet::new());
             let (begun, mut informed) = (rng.random_range(8..12), NodeSet::from_iter([0]));
             for second in 0..12 {
                 let (one, other) = (rng.random_range(0..N), rng.random_range(1..N));
                 let links = vec![(one, other), (other, one)];
                 let change = match rng.random_range(0..6) {
-                    0 => paused.insert(other).then(|| Change::Pause(vec![other])),
-                    1 => paused.remove(&other).then(|| Change::Resume(vec![other])),
+                    0 => paused.insert(other).then(|| FaultAction::Pause(vec![other])),
+                    1 => paused.remove(&other).then(|| FaultAction::Resume(vec![other])),
                     2 => cuts
                         .remove(&(one.min(other), one.max(other)))
-                        .then_some(Change::Heal(links)),
-                    _ => {
-                        cuts.insert((one.min(other), one.max(other))).then_some(Change::Cut(links))
-                    }
+                        .then_some(FaultAction::Heal(links)),
+                    _ => cuts
+                        .insert((one.min(other), one.max(other)))
+                        .then_some(FaultAction::Cut(links)),
                 };
                 if let Some(change) = change {
                     reach = reach.after(&change, second * SECOND).unwrap();

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use quorate_harness::protocol::{NodeId, NodeSet};
-use quorate_harness::support::sorted::SortedMap;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::world::servers::Replica;
 
-use crate::timing::{Divergence, ReplicaComparison};
+use crate::evidence::{Divergence, ReplicaComparison};
 
 /// Replicas are read one after the other, and a write of unknown outcome may arrive in between. So they have only
 /// diverged if they differ in the same way so many times, and for so long.
@@ -118,7 +117,7 @@ pub(super) struct Comparison {
     suspected: Option<Repeated<Divergence>>,
     is_suspected_anew: bool,
     /// The replicas that lag, with the prompt rounds since they last changed.
-    lagging: SortedMap<NodeId, Repeated<Replica>>,
+    lagging: BTreeMap<NodeId, Repeated<Replica>>,
     /// The replicas that have changed while they lagged.
     moving: NodeSet,
 }
@@ -133,7 +132,7 @@ impl Comparison {
             late_rounds: 0,
             suspected: None,
             is_suspected_anew: false,
-            lagging: SortedMap::new(),
+            lagging: BTreeMap::new(),
             moving: NodeSet::default(),
         }
     }
@@ -228,8 +227,9 @@ impl Comparison {
 #[cfg(test)]
 mod tests {
 
+    use std::collections::BTreeSet;
+
     use quorate_harness::support::rng::Seed;
-    use quorate_harness::support::sorted::SortedSet;
     use rand::RngExt as _;
 
     use super::*;
@@ -253,7 +253,7 @@ mod tests {
             let chosen = [number % 6, number / 6 % 6, number / 36];
             let replicas = (0..).zip(chosen.map(|state| states[state].clone())).collect();
             let round = Round { replicas, marker: None, time: 0..0 };
-            let at_one: SortedSet<_> =
+            let at_one: BTreeSet<_> =
                 chosen.iter().filter(|state| (2..=4).contains(*state)).collect();
             let found = round.divergence();
             assert_eq!(found.is_some(), at_one.len() > 1, "{chosen:?}");

@@ -1,10 +1,9 @@
 //! Docker or Podman, through its command line.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use serde_json::Value as Json;
 
 use super::super::recognise::{Container, is_about_roles, word};
@@ -130,7 +129,7 @@ fn config_files(labels: &Json) -> Vec<PathBuf> {
 impl Engine {
     /// The first engine that works, or the one of this name.
     pub(super) fn find(wanted: Option<&str>) -> Result<Self, String> {
-        let mut problems = SortedMap::new();
+        let mut problems = BTreeMap::new();
         for (name, compose) in
             ENGINES.into_iter().filter(|(name, _)| wanted.is_none_or(|it| it == *name))
         {
@@ -160,7 +159,7 @@ impl Engine {
         let all: Vec<Json> = serde_json::from_str(&run(&[self.name, "container", "inspect"], ids)?)
             .map_err(|error| format!("`{} inspect`: {error}", self.name))?;
         let mut containers: Vec<Inspected> = all.iter().map(Inspected::of).collect();
-        containers.stable_sort_by(|one, other| one.container.name.cmp(&other.container.name));
+        containers.sort_by(|one, other| one.container.name.cmp(&other.container.name));
         Ok(containers)
     }
 
@@ -181,11 +180,11 @@ impl Engine {
     }
 
     /// All resources that pass these filters.
-    pub(super) fn resources(self, filters: &[&str]) -> Result<SortedSet<Resource>, String> {
+    pub(super) fn resources(self, filters: &[&str]) -> Result<BTreeSet<Resource>, String> {
         let names = |kind| run(&[self.name, kind, "ls", "--format={{.Name}}"], filters);
         // Docker has no pods, but `docker` may be another name for Podman.
         let pods = run(&[self.name, "pod", "ps", "-q", "--no-trunc"], filters).unwrap_or_default();
-        let mut all = SortedSet::new();
+        let mut all = BTreeSet::new();
         for (kind, names) in
             [("volume", names("volume")?), ("network", names("network")?), ("pod", pods)]
         {

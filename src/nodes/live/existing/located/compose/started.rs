@@ -1,12 +1,11 @@
 //! Starts a project, and undoes exactly that. `compose down` would go by the name of the project, and so could remove
 //! what another file has created.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use quorate_harness::support::escape::shell_word;
-use quorate_harness::support::sort::StableSort as _;
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::text::{notify_once, warn_once};
 
 use super::super::Search;
@@ -80,7 +79,7 @@ impl Started {
         if search.is_inspection {
             return started.with_servers(project, containers, search);
         }
-        let services: SortedSet<&str> = own.iter().map(|one| &*one.container.service).collect();
+        let services: BTreeSet<&str> = own.iter().map(|one| &*one.container.service).collect();
         let names = Vec::from_iter(services.clone()).join(", ");
         notify_once(&format!(
             "starting the containers of the project ({names}), including any finished jobs; they are stopped again at the end"
@@ -123,7 +122,7 @@ impl Started {
             ));
         }
         // Compose creates a container after those on which it depends.
-        servers.stable_sort_by_key(|server| server.created.clone());
+        servers.sort_by_key(|server| server.created.clone());
         self.servers = servers.iter().map(|server| server.container.id.clone()).collect();
         self.start_servers(engine, own)?;
         Ok(self)
@@ -170,7 +169,7 @@ impl Started {
         project.compose_until(&["up", "--no-start", "--no-recreate"], search.cancel)?;
         let created = project.containers()?;
         let own = &created.own;
-        let used: SortedSet<_> = own.iter().flat_map(|one| one.resources.clone()).collect();
+        let used: BTreeSet<_> = own.iter().flat_map(|one| one.resources.clone()).collect();
         let after = engine.resources(&[])?;
         let caused = after.difference(&before).filter(|resource| used.contains(resource));
         let removal = |Resource { kind, name }: &Resource| {
@@ -263,7 +262,7 @@ fn servers_of<'c>(
 fn has_data(
     engine: Engine,
     own: &[Inspected],
-    before: &SortedSet<Resource>,
+    before: &BTreeSet<Resource>,
     search: Search<'_>,
 ) -> bool {
     let mut volumes =

@@ -1,15 +1,16 @@
 //! What a Compose file states about the lifetime of its services.
 
-use quorate_harness::support::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use quorate_knowledge::manifests::tree::Tree;
 use quorate_knowledge::manifests::yaml;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Lifetimes {
     /// The services whose completion another one awaits.
-    pub(super) jobs: SortedSet<String>,
+    pub(super) jobs: BTreeSet<String>,
     /// The services that are restarted whenever they exit, or whose health another one awaits.
-    pub(super) lasting: SortedSet<String>,
+    pub(super) lasting: BTreeSet<String>,
 }
 
 impl Lifetimes {

@@ -2,13 +2,13 @@
 //!
 //! A helper has a lease. If Quorate stops renewing it, the helper ends all faults and exits, and Kubernetes removes its Job.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::Path;
 use std::sync::mpsc::RecvTimeoutError;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_harness::support::sorted::SortedSet;
 use quorate_harness::support::text::{notify_once, warn_once};
 use serde_json::{Value as Json, json};
 
@@ -108,7 +108,7 @@ impl Helpers {
             helpers.iter().filter(|it| it.is_ready()).map(|helper| self.tell(helper, &["renew"]));
         let renewals: Vec<_> = renewals.collect();
         let pods = self.kubectl.pods(&names.iter().map(String::as_str).collect::<Vec<_>>())?;
-        let mut hosts: SortedSet<&str> =
+        let mut hosts: BTreeSet<&str> =
             pods.iter().map(Pod::host).filter(|host| !host.is_empty()).collect();
         hosts.retain(|host| !helpers.iter().any(|it| it.is_ready() && it.host() == *host));
         let jobs = if hosts.is_empty() {

@@ -1,11 +1,10 @@
 //! Which episodes a campaign and the nights before it have confirmed, and which remain.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use quorate_harness::support::sorted::{SortedMap, SortedSet};
 use quorate_harness::support::wording::or_list;
-use quorate_knowledge::workloads::{Aspect, RunSpec, slug};
+use quorate_knowledge::workloads::{Aspect, Workload, slug};
 use serde::{Deserialize, Serialize};
 
 use super::super::corpus::Schedules;
@@ -26,7 +25,7 @@ struct Record {
 pub(in super::super) struct Ledger {
     /// The episodes that the options and the machine of the latest campaign allow; empty if that is not known.
     pub(in super::super) possible: BTreeSet<String>,
-    records: SortedMap<String, Record>,
+    records: BTreeMap<String, Record>,
     /// The only activities that the user wants tonight, as options name them; empty for all.
     #[serde(skip)]
     chosen: Vec<String>,
@@ -97,7 +96,7 @@ impl Ledger {
 
     pub(in super::super) fn add(&mut self, episodes: &Episodes, confirmed: &BTreeSet<String>) {
         self.possible.extend(episodes.possible.iter().cloned());
-        let planned: SortedSet<&String> = episodes.names().collect();
+        let planned: BTreeSet<&String> = episodes.names().collect();
         for name in planned {
             let record = self.records.entry(name.clone()).or_default();
             record.runs = record.runs.saturating_add(1);
@@ -132,11 +131,11 @@ impl EpisodeCoverage {
     /// Of the campaign in a store.
     pub fn of(
         store: &Path,
-        workloads: &[RunSpec],
+        workloads: &[Workload],
         rows: &[AssessedRow],
     ) -> anyhow::Result<Vec<Self>> {
         let mut schedules = Schedules::read(store)?;
-        let mut all = SortedMap::new();
+        let mut all = BTreeMap::new();
         for (place, workload) in workloads
             .iter()
             .enumerate()

@@ -15,7 +15,6 @@ use quorate_harness::nemesis::{
     After, Cue, FaultKind, FaultSchedule, NodeRole, Targets, Trigger, WaitFor,
 };
 use quorate_harness::support::rng::Rng;
-use quorate_harness::support::sort::StableSort as _;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_knowledge::databases::internals::{Internals, Settings};
 use quorate_knowledge::workloads::slug;
@@ -209,7 +208,7 @@ impl Theme {
             let untried = in_turn.find(|activity| !ledger.has_tried(activity.name));
             let activity = untried.unwrap_or(&possible[(number % count) as usize]);
             themes.extend(activity.themes(number / count));
-            themes.stable_sort_by_key(|theme| !ledger.is_open(&theme.name()));
+            themes.sort_by_key(|theme| !ledger.is_open(&theme.name()));
             if !ledger.is_open(&themes[0].name()) && !themes[0].activity.disturbances.is_empty() {
                 let open: Vec<Self> =
                     Self::all().filter(|theme| ledger.is_open(&theme.name())).collect();
@@ -256,7 +255,7 @@ impl Theme {
         let main = all.first()?.clone();
         let mut others = all.split_off(1);
         others.shuffle(rng);
-        others.stable_sort_by_key(|(name, _)| ledger.rank(name));
+        others.sort_by_key(|(name, _)| ledger.rank(name));
         let mut schedule = match self.activity.beside {
             Some(beside) => vec![vec![beside(stage)?]],
             None => Vec::new(),

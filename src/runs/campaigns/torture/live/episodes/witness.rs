@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_harness::nemesis::{Cue, CueOutcome, Occurrence, sequences};
 use quorate_harness::support::time::Nanos;
-use quorate_knowledge::workloads::RunSpec;
+use quorate_knowledge::workloads::Workload;
 use quorate_nodes::live::{LEADER, LogLine};
 
 use super::{Episodes, Sign};
@@ -22,7 +22,7 @@ pub(in super::super) struct Turn {
 
 /// `log` has the lines of the merged log.
 pub(in super::super) fn turns(
-    workload: &RunSpec,
+    workload: &Workload,
     run: &Run,
     faults: &[Occurrence],
     log: impl Iterator<Item = String>,
@@ -39,9 +39,7 @@ pub(in super::super) fn turns(
         });
         let cue = workload.nemesis[faults[index].place].directions.cue.as_ref();
         window.filter(|window| match cue {
-            Some(Cue { trigger: None, .. }) => {
-                run.timing.service.store.within_activity.contains(&window.from)
-            }
+            Some(Cue { trigger: None, .. }) => run.evidence.within_activity.contains(&window.from),
             _ => faults[index].cue_outcome != Some(CueOutcome::Late),
         })
     };
@@ -74,7 +72,10 @@ pub(in super::super) fn turns(
 }
 
 /// When a node began to lead, and when one got a snapshot.
-fn times_in_log(workload: &RunSpec, log: impl Iterator<Item = String>) -> (Vec<Nanos>, Vec<Nanos>) {
+fn times_in_log(
+    workload: &Workload,
+    log: impl Iterator<Item = String>,
+) -> (Vec<Nanos>, Vec<Nanos>) {
     let transfer = workload.real().and_then(|real| real.snapshot_transfer());
     let (mut elections, mut snapshots, mut leaders) = (Vec::new(), Vec::new(), String::new());
     for line in log {

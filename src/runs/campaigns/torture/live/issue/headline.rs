@@ -10,8 +10,8 @@ use quorate_knowledge::workloads::Expectation;
 
 use super::super::NODE_FAILURE;
 use super::Issue;
+use crate::evidence::{Divergence, ReplicaComparison};
 use crate::judge::{DIVERGED, REPORTED, STUCK, UNAVAILABLE};
-use crate::timing::{Divergence, ReplicaComparison};
 
 impl Issue<'_> {
     /// What was lost, or else the first words of the evidence.

@@ -15,24 +15,24 @@ const MACHINE: Machine = Machine {
     can_skew_clocks: true,
 };
 
-fn open_but_for(text: &str, fixed: &[Aspect]) -> RunSpec {
+fn open_but_for(text: &str, fixed: &[Aspect]) -> Workload {
     let mut base = parsed(&format!("expect = \"promise\"\n{text}"));
     base.vary(Aspect::ALL.into_iter().filter(|aspect| !fixed.contains(aspect)).collect());
     base
 }
 
-fn empty_ledger(base: &RunSpec, machine: Machine) -> Ledger {
+fn empty_ledger(base: &Workload, machine: Machine) -> Ledger {
     let mut ledger = Ledger::default();
     ledger.possible = possible_episodes(base, machine);
     ledger
 }
 
-fn of_turn(base: &RunSpec, turn: u64, ledger: &Ledger, machine: Machine) -> (RunSpec, Episodes) {
+fn of_turn(base: &Workload, turn: u64, ledger: &Ledger, machine: Machine) -> (Workload, Episodes) {
     draw(base, &Recipe::new(turn, Seed(turn)), ledger, machine, Election::default())
         .expect("something is guaranteed")
 }
 
-fn variants(text: &str, fixed: &[Aspect], count: u64, has_own_disks: bool) -> Vec<RunSpec> {
+fn variants(text: &str, fixed: &[Aspect], count: u64, has_own_disks: bool) -> Vec<Workload> {
     let (base, machine) = (open_but_for(text, fixed), Machine { has_own_disks, ..MACHINE });
     let ledger = empty_ledger(&base, machine);
     (0..count).map(|turn| of_turn(&base, turn, &ledger, machine).0).collect()
@@ -112,7 +112,7 @@ fn a_campaign_uses_all_that_a_system_has() {
     assert!(all.iter().any(|it| it.hazards().lost_unsynced));
     assert!(all.iter().any(|it| it.clients.registers.ops_per_key == Some(2)));
     assert!(all.iter().any(|it| it.clients.pace.is_none()));
-    assert!(all.iter().any(RunSpec::has_deletes));
+    assert!(all.iter().any(Workload::has_deletes));
     let with_setting = |name: &str| {
         all.iter().filter(|it| it.real().unwrap().spec().server_settings.contains_key(name)).count()
     };
@@ -175,7 +175,7 @@ fn clusters_have_one_to_five_nodes() {
 
 #[test]
 fn most_cycles_have_a_power_failure_that_would_show_a_missing_sync() {
-    let shows_it = |variant: &RunSpec| {
+    let shows_it = |variant: &Workload| {
         let text = variant.to_toml();
         variant.config.n == 1
             && variant.hazards().lost_unsynced
@@ -211,7 +211,8 @@ fn no_fault_needs_a_minority_of_a_cluster_that_has_none() {
 fn a_kill_of_a_single_redis_may_lose_writes() {
     let all = variants("[system]\nname = \"redis\"", &[], 300, true);
     let alone: Vec<_> = all.iter().filter(|it| it.config.n == 1).collect();
-    let is_killed = |it: &&&RunSpec| it.nemesis.iter().any(|fault| *fault.kind == FaultKind::CRASH);
+    let is_killed =
+        |it: &&&Workload| it.nemesis.iter().any(|fault| *fault.kind == FaultKind::CRASH);
     assert!(alone.iter().filter(is_killed).count() > 1);
     assert!(alone.iter().filter(is_killed).all(|it| !it.durability().needs_final_reads()));
     assert!(alone.iter().all(|it| it.real().unwrap().modes.write != "wait-one"));
@@ -242,10 +243,10 @@ fn what_the_user_has_fixed_stays() {
 #[test]
 fn any_five_runs_isolate_a_leader_and_two_cycles_have_every_kind_of_fault() {
     let kinds =
-        |runs: &[RunSpec]| runs.iter().flat_map(RunSpec::fault_kinds).collect::<BTreeSet<_>>();
+        |runs: &[Workload]| runs.iter().flat_map(Workload::fault_kinds).collect::<BTreeSet<_>>();
     for system in ["etcd", "nats", "zookeeper", "mongodb"] {
         let all = variants(&format!("[system]\nname = '{system}'"), &[], 100, true);
-        let isolates = |run: &RunSpec| {
+        let isolates = |run: &Workload| {
             run.config.n >= 3
                 && run
                     .nemesis
@@ -274,7 +275,7 @@ fn no_variation_weakens_the_guarantee_or_disturbs_the_majority_beside_an_empty_n
                 draw(&base, &recipe, &Ledger::default(), MACHINE, Election::default()).unwrap();
             assert_eq!(
                 run.promise().condition,
-                RunSpec { nemesis: Vec::new(), ..run.clone() }.promise().condition
+                Workload { nemesis: Vec::new(), ..run.clone() }.promise().condition
             );
             // A night tests a finding on the cluster that was drawn for it.
             let saved =

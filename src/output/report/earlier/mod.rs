@@ -1,4 +1,0 @@
-//! Results in the shapes that earlier releases printed and stored.
-
-pub mod json;
-pub mod run;

@@ -1,1 +1,0 @@
-"""Listings of the public interfaces, and their comparison with those of releases."""
