@@ -269,7 +269,7 @@ pub(crate) fn start_world(
     Ok(Box::new(start_live(place, kind, workload, seed)?))
 }
 
-/// Starts the cluster for [`run_live`].
+/// Starts the real nodes of a workload.
 pub(crate) fn start_live(
     place: &RunPaths,
     kind: WorldKind,

@@ -54,7 +54,7 @@ pub(in crate::campaigns) use unnamed::unnamed_faults;
 /// Maximum number of results waiting to be written, per worker.
 const WAITING_MOST: usize = 16;
 
-/// Like [`torture`], after the trials of a tally.
+/// Runs the trials of a plan that a tally lacks, and calls `watch` after each. Cancelling drops the trials in progress.
 pub fn continue_from(
     mut tally: Tally,
     plan: &Plan,

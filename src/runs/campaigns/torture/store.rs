@@ -56,7 +56,7 @@ impl CampaignStore {
         Ok((store, plain(rows)))
     }
 
-    /// Like [`Self::open`], also if lines are damaged. They stay, so that [`StoredRows::lost`] keeps reporting them.
+    /// Like [`Self::open_for`], also if lines are damaged. They stay, so that [`StoredRows::lost`] keeps reporting them.
     pub fn salvage(
         dir: &Path,
         manifest: &CampaignManifest,

@@ -104,7 +104,7 @@ impl LiveCampaign {
     /// workload that had the same finding. Does nothing if that was done before.
     ///
     /// # Errors
-    /// As for [`torture`](Self::torture).
+    /// If a cluster cannot be started, or the store cannot be written.
     pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
         self.shrink_watched(store, group, None, (runs, None), &mut |_| {})
     }

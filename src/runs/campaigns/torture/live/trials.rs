@@ -286,7 +286,7 @@ impl State<'_> {
 }
 
 impl LiveCampaign {
-    /// Like [`Self::run_plan`], with the tally of these rows.
+    /// Runs the trials of a plan that are not among these rows yet, adds them there and to the store, and extends the tally.
     pub fn continue_from(
         &self,
         mut tally: Tally,
