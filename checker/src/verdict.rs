@@ -52,6 +52,10 @@ named! {
         Beam = "beam",
         /// Just-in-time linearization, breadth first.
         BreadthFirst = "breadth-first",
+        /// A draft of an order of a register's writes, whose flaws are mended one by one.
+        LocalSearch = "local-search",
+        /// The adds between the reads of a counter that only rises, chosen by a beam.
+        Sums = "sums",
         /// None: the check was cancelled before it reached this key.
         None = "none",
     }

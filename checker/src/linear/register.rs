@@ -8,14 +8,19 @@
 //!
 //! Each is exact by an exchange argument: any linearization can be rearranged into one that obeys it.
 
+mod draft;
+mod local;
+
 use std::cmp::Reverse;
 
 use rustc_hash::FxHashMap;
 
 use super::item::{Action, Item};
-use crate::search::{self, Config, Layout, Move, Open, Searched, Slots, Step, System, run};
+use crate::search::{
+    self, Config, Layout, Move, Open, Searched, Searcher, Slots, Step, System, run,
+};
 use crate::value::ValueId;
-use crate::verdict::Budget;
+use crate::verdict::{Budget, Engine};
 
 /// Number of a value within the search, dense from 0. The initial value is 0.
 type Local = u32;
@@ -151,12 +156,18 @@ impl Plan {
 }
 
 impl search::Plan for Plan {
+    const OWN: Option<Engine> = Some(Engine::LocalSearch);
+
     fn slot_count(&self) -> usize {
         self.layout.slot_count
     }
 
     fn start<S: Slots>(&self) -> impl System<S> {
         Register::new(self)
+    }
+
+    fn start_own(&self, _: u64) -> Option<Box<dyn Searcher + '_>> {
+        Some(Box::new(local::LocalSearch::new(self)))
     }
 }
 

@@ -12,6 +12,8 @@ pub(crate) const NEVER: u32 = u32::MAX;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Planned<A> {
     pub(crate) act: A,
+    /// The event of its call.
+    pub(crate) call: u32,
     /// The event of its return; [`NEVER`] if it is of unknown outcome.
     pub(crate) ret: u32,
     /// Its slot, or the number of its class if its outcome is unknown.
@@ -69,7 +71,7 @@ impl<A: Copy + Eq + Hash> Layout<A> {
             timed.extend(ret.map(|ret| (ret, Event::Return(number as u32))));
             // Marks a known outcome until the events are sorted.
             let ret = ret.map_or(NEVER, |_| 0);
-            layout.ops.push(Planned { act, ret, place: 0 });
+            layout.ops.push(Planned { act, call: 0, ret, place: 0 });
         }
         timed.sort_unstable_by_key(|(position, _)| *position);
         layout.events = timed.into_iter().map(|(_, event)| event).collect();
@@ -95,6 +97,9 @@ impl<A: Copy + Eq + Hash> Layout<A> {
         let mut class_of = FxHashMap::default();
         let mut free: Vec<u32> = Vec::new();
         for (index, event) in self.events.iter().enumerate() {
+            if let Event::Call(number) = *event {
+                self.ops[number as usize].call = index as u32;
+            }
             match *event {
                 Event::Call(number) if self.ops[number as usize].is_info() => {
                     let op = &mut self.ops[number as usize];

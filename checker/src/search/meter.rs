@@ -9,16 +9,16 @@ const LOOKS_PER_MOVE: u64 = 16;
 
 /// What one step has cost.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Cost {
+pub(crate) struct Cost {
     /// Number of moves applied.
-    pub(super) moves: usize,
+    pub(crate) moves: usize,
     /// Number of configurations compared, or elements looked at.
-    pub(super) looks: u64,
+    pub(crate) looks: u64,
     /// The size of the search afterwards.
-    pub(super) bytes: u64,
+    pub(crate) bytes: u64,
 }
 
-pub(super) struct Meter {
+pub(crate) struct Meter {
     budget: Budget,
     pub(super) steps: u64,
     effort: Effort,
@@ -43,7 +43,7 @@ impl Meter {
     }
 
     /// Counts one step. Returns whether the search may go on.
-    pub(super) fn step(&mut self, Cost { moves, looks, bytes }: Cost) -> bool {
+    pub(crate) fn step(&mut self, Cost { moves, looks, bytes }: Cost) -> bool {
         self.steps += 1;
         self.turn = self.turn.saturating_sub(moves.max(1) as u64 * LOOKS_PER_MOVE + looks);
         let has_effort = self.effort.look_at(looks as usize).is_ok();

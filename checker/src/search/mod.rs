@@ -22,8 +22,8 @@ use std::hash::Hash;
 
 pub(crate) use config::Config;
 use layout::Event;
-pub(crate) use layout::Layout;
-use meter::Meter;
+pub(crate) use layout::{Layout, NEVER, Planned};
+pub(crate) use meter::{Cost, Meter};
 pub(crate) use open::Open;
 pub(crate) use slots::Slots;
 #[cfg(test)]
@@ -133,17 +133,21 @@ impl Searched {
 }
 
 /// The answer of a search.
-enum Ended {
+pub(crate) enum Ended {
     Linearizable(Vec<Step>),
     Stuck { event: u32 },
 }
 
 /// A search that can be interrupted after any step.
-trait Searcher {
+pub(crate) trait Searcher {
     /// Goes on until it has an answer, or the meter ends its turn.
     fn resume(&mut self, meter: &mut Meter) -> Option<Ended>;
-    /// The furthest event that it has reached.
+    /// The furthest event up to which it has explained the history.
     fn furthest(&self) -> u32;
+    /// How much of its work is done, in events. This never falls.
+    fn progress(&self) -> u32 {
+        self.furthest()
+    }
     /// Approximate size in bytes.
     fn bytes(&self) -> u64;
 }

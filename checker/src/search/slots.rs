@@ -1,7 +1,7 @@
 //! Bit sets of open operations.
 
 /// A set of slots. Every operation of known outcome has a slot from its call to its return.
-pub(crate) trait Slots: Copy + Eq + std::hash::Hash + std::fmt::Debug {
+pub(crate) trait Slots: Copy + Ord + std::hash::Hash + std::fmt::Debug + 'static {
     /// Number of available slots.
     const CAPACITY: usize;
     /// The empty set.

@@ -10,7 +10,7 @@ use super::layout::Event;
 use super::{CLASS, Ended, Layout, Meter, Search, Searched, Searcher, Slots, Step, System};
 use crate::verdict::{Budget, Engine, GaveUp, OutOf};
 
-/// The searches in the order of their turns.
+/// The searches that serve every object, in the order of their turns.
 pub(crate) const ENGINES: [Engine; 4] =
     [Engine::DepthFirst, Engine::CallOrder, Engine::Beam, Engine::BreadthFirst];
 
@@ -22,6 +22,8 @@ const LONGER: u64 = 16;
 const MOVES_PER_EVENT: u64 = 128;
 /// If memory runs out, a search that holds one in this many bytes makes room for the breadth-first one.
 const SHARE_WORTH_FREEING: u64 = 16;
+/// The data of an object's own search may take one in this many bytes.
+const SHARE_OF_OWN: u64 = 4;
 /// Approximate size of an operation in a layout.
 const BYTES_PER_OP: u64 = 64;
 
@@ -43,6 +45,8 @@ impl Player<'_> {
             _ if self.makes_headway => short * LONGER,
             // It rarely recovers from a wrong choice long ago.
             Engine::DepthFirst | Engine::CallOrder => short.div_ceil(4),
+            // They decide most of the valid histories that take long.
+            Engine::LocalSearch | Engine::Sums => short * 4,
             _ => short,
         }
     }
@@ -50,28 +54,37 @@ impl Player<'_> {
 
 /// What all searches of one object share.
 pub(crate) trait Plan {
+    /// A search for this kind of object alone, which has the last turn.
+    const OWN: Option<Engine> = None;
+
     /// Maximum number of operations of known outcome that are open at once.
     fn slot_count(&self) -> usize;
     /// The object before its first operation.
     fn start<S: Slots>(&self) -> impl System<S>;
+    /// Sets up [`OWN`](Self::OWN), unless it does not suit these operations, or needs more bytes.
+    fn start_own(&self, _bytes: u64) -> Option<Box<dyn Searcher + '_>> {
+        None
+    }
 }
 
 /// Searches within the budget.
-pub(crate) fn run(plan: &impl Plan, budget: Budget) -> Searched {
+pub(crate) fn run<P: Plan>(plan: &P, budget: Budget) -> Searched {
+    let engines: Vec<Engine> = ENGINES.into_iter().chain(P::OWN).collect();
     match plan.slot_count() {
-        ..=64 => run_in_turns(|| plan.start::<u64>(), &ENGINES, TURN, budget),
-        65..=128 => run_in_turns(|| plan.start::<u128>(), &ENGINES, TURN, budget),
-        _ => run_in_turns(|| plan.start::<[u64; 8]>(), &ENGINES, TURN, budget),
+        ..=64 => run_in_turns::<u64>(plan, &engines, TURN, budget),
+        65..=128 => run_in_turns::<u128>(plan, &engines, TURN, budget),
+        _ => run_in_turns::<[u64; 8]>(plan, &engines, TURN, budget),
     }
 }
 
 /// Searches with these engines, in short turns of this many moves.
-pub(crate) fn run_in_turns<S: Slots, T: System<S>>(
-    start: impl Fn() -> T,
+pub(crate) fn run_in_turns<S: Slots>(
+    plan: &impl Plan,
     engines: &[Engine],
     short: u64,
     budget: Budget,
 ) -> Searched {
+    let start = || plan.start::<S>();
     let system = start();
     let layout = system.layout();
     let open_max = layout.slot_count;
@@ -79,13 +92,14 @@ pub(crate) fn run_in_turns<S: Slots, T: System<S>>(
         let gave_up = GaveUp { open_max, out_of: OutOf::Memory, ..GaveUp::NOTHING };
         return Searched { search: Search::GaveUp(gave_up), engine: Engine::DepthFirst, steps: 0 };
     }
-    let begin = |engine| -> Box<dyn Searcher + '_> {
-        match engine {
+    let begin = |engine| -> Option<Box<dyn Searcher + '_>> {
+        Some(match engine {
             Engine::DepthFirst => Box::new(DepthFirst::new(start(), Order::Promise)),
             Engine::CallOrder => Box::new(DepthFirst::new(start(), Order::Calls)),
             Engine::Beam => Box::new(Beam::new(start())),
-            _ => Box::new(Frontier::new(start())),
-        }
+            Engine::BreadthFirst => Box::new(Frontier::new(start())),
+            _ => plan.start_own(budget.bytes / SHARE_OF_OWN)?,
+        })
     };
     let mut meter = Meter::new(budget);
     let shared = layout.ops.len() as u64 * BYTES_PER_OP;
@@ -109,7 +123,7 @@ pub(crate) fn run_in_turns<S: Slots, T: System<S>>(
 /// Returns the engine of the last turn with its answer, or with what ran out and the furthest event of any search.
 fn take_turns<'a>(
     engines: &[Engine],
-    begin: &dyn Fn(Engine) -> Box<dyn Searcher + 'a>,
+    begin: &dyn Fn(Engine) -> Option<Box<dyn Searcher + 'a>>,
     short: u64,
     shared_bytes: u64,
     budget: Budget,
@@ -122,14 +136,19 @@ fn take_turns<'a>(
         let held = players.iter().map(Player::bytes).sum::<u64>() - players[next].bytes();
         let player = &mut players[next];
         let (engine, moves) = (player.engine, player.moves(short));
-        let searcher = player.searcher.get_or_insert_with(|| begin(engine));
-        let before = searcher.furthest();
+        player.searcher = player.searcher.take().or_else(|| begin(engine));
+        let Some(searcher) = &mut player.searcher else {
+            players.remove(next);
+            next %= players.len();
+            continue;
+        };
+        let (before, progress) = (searcher.furthest(), searcher.progress());
         meter.begin_turn(moves, shared_bytes + held);
         if let Some(ended) = searcher.resume(meter) {
             return (engine, Ok(ended));
         }
         let after = searcher.furthest();
-        player.makes_headway = u64::from(after - before) * MOVES_PER_EVENT >= moves;
+        player.makes_headway = u64::from(searcher.progress() - progress) * MOVES_PER_EVENT >= moves;
         // The search in the lead keeps the turn while it is quick.
         let keeps_turn = after > furthest && u64::from(after - before) * LONGER >= moves;
         furthest = furthest.max(after);

@@ -27,8 +27,7 @@ fn decide(
     let items: Vec<Item> = interned.items(&key.ops).collect();
     let kept = keep_observable(&items);
     let plan = Plan::new(&kept, interned.initial);
-    let searched =
-        run_in_turns::<u64, _>(|| Register::new(&plan), engines, moves, Budget::GENEROUS);
+    let searched = run_in_turns::<u64>(&plan, engines, moves, Budget::GENEROUS);
     let refuting = match searched.search {
         Search::Linearization(order) => {
             let order = order.into_iter().map(|number| kept[number as usize].op).collect();
@@ -73,8 +72,10 @@ fn searches_agree_with_the_oracle_and_refute_at_the_same_return() {
             let mut turned = ENGINES;
             turned.rotate_left(seed as usize % ENGINES.len());
             let mut others = vec![&turned[..], &[Engine::DepthFirst], &[Engine::CallOrder]];
-            // A beam cannot refute.
-            others.extend(expected.then_some(&[Engine::Beam][..]));
+            // These cannot refute, so they need another search to end an invalid history.
+            let finders =
+                [[Engine::Beam, Engine::CallOrder], [Engine::LocalSearch, Engine::CallOrder]];
+            others.extend(finders.iter().map(|pair| &pair[..2 - usize::from(expected)]));
             for engines in others {
                 let (found, engine) = decide(&events, rules, (engines, 0));
                 assert_eq!(found, refuting, "{engines:?} {rules:?}\n{}", shown(&events));

@@ -1,7 +1,9 @@
 //! Objects whose state is a number to which operations add: counters.
 
 mod bounds;
+mod gaps;
 mod rising;
+mod sums;
 
 use crate::call::{Call, OPEN};
 use crate::search::{Search, Searched};

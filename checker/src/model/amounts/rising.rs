@@ -6,10 +6,12 @@
 
 use std::cmp::Reverse;
 
-use super::Amount;
+use super::{Amount, sums};
 use crate::call::{Call, OPEN};
-use crate::search::{self, Config, Layout, Move, Open, Searched, Slots, Step, System, run};
-use crate::verdict::Budget;
+use crate::search::{
+    self, Config, Layout, Move, Open, Searched, Searcher, Slots, Step, System, run,
+};
+use crate::verdict::{Budget, Engine};
 
 /// In a beam, the worth of being done with an amount of 1 that is due now.
 const DUE: i64 = 64;
@@ -18,9 +20,9 @@ const PIECE: i64 = 32;
 const UNKNOWN_PIECE: i64 = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct Act {
-    adds: u32,
-    found: Option<u32>,
+pub(super) struct Act {
+    pub(super) adds: u32,
+    pub(super) found: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -83,12 +85,18 @@ struct Plan {
 }
 
 impl search::Plan for Plan {
+    const OWN: Option<Engine> = Some(Engine::Sums);
+
     fn slot_count(&self) -> usize {
         self.layout.slot_count
     }
 
     fn start<S: Slots>(&self) -> impl System<S> {
         Rising::new(self)
+    }
+
+    fn start_own(&self, bytes: u64) -> Option<Box<dyn Searcher + '_>> {
+        sums::start(&self.layout, bytes)
     }
 }
 
