@@ -139,6 +139,9 @@ fn take_turns<'a>(
         player.searcher = player.searcher.take().or_else(|| begin(engine));
         let Some(searcher) = &mut player.searcher else {
             players.remove(next);
+            if players.is_empty() {
+                return (engine, Err((OutOf::Memory, furthest)));
+            }
             next %= players.len();
             continue;
         };

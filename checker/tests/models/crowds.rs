@@ -264,7 +264,8 @@ fn valid_histories_of_many_clients_take_few_steps() {
     for seed in 0..scaled(200) {
         let mut rng = rng(seed);
         for object in [Object::Register, Object::Counter] {
-            let crowd = Crowd::large(object, rng.random_range(20..=60), 1000, 5);
+            let values = [5, 20][rng.random_range(0..2)];
+            let crowd = Crowd::large(object, rng.random_range(20..=100), 1000, values);
             let result = decided(object, &crowd.history(&mut rng), 1_000_000);
             assert_eq!(result.verdict(), Verdict::Valid, "seed {seed}: {crowd:?}");
         }

@@ -17,7 +17,7 @@ use crate::search::{Cost, Ended, Meter, Planned, Searcher};
 
 /// Changes tried for one flaw at a time.
 const TRIES: usize = 6;
-/// The best of them is made with this chance even if it does harm.
+/// The chance that any one of them is made, even if it does harm.
 const NOISE: f64 = 0.05;
 /// Operations that enter the first draft in one step.
 const OPS_PER_STEP: usize = 64;
@@ -169,29 +169,38 @@ impl<'p> LocalSearch<'p> {
 
     /// Lets a flaw see the value of this source, and moves other writers out of the way. Returns false if one cannot be.
     fn serve(&mut self, flaw: u32, source: Option<u32>) -> bool {
-        let (first, _) = self.time_of(flaw);
+        let (first, last) = self.time_of(flaw);
         let start = source.map_or(Point::START, |source| self.approach(source, flaw));
-        let event = first.max(start.event);
+        let soonest = first.max(start.event);
         let end = match self.op(flaw).act {
-            Act::Cas(..) => self.put_last(flaw, event),
-            _ => Point::before_all(event),
+            // Others may need the value for longer.
+            Act::Cas(..) if self.dice.random_ratio(1, 4) => {
+                let event = self.dice.random_range(soonest..=last);
+                self.put_last(flaw, event)
+            }
+            Act::Cas(..) => self.put_last(flaw, soonest),
+            _ => Point::before_all(soonest),
         };
         let between: Vec<u32> = self.draft.between(start, end).collect();
         let cut = self.dice.random_range(0..=between.len());
-        let mut earlier = Vec::new();
+        // These go first among the points after an event, in their old order.
+        let mut firsts = Vec::new();
         for (place, number) in between.into_iter().enumerate() {
             let op = self.op(number);
             let can_precede = source.is_some() && op.call <= start.event;
-            if op.ret > event && (place >= cut || !can_precede) {
-                self.put_last(number, event);
-            } else if can_precede {
-                earlier.push(number);
+            if op.ret <= end.event || can_precede && place < cut {
+                if !can_precede {
+                    return false;
+                }
+                firsts.push((number, start.event));
+            } else if self.draft.point_of(flaw).is_some() {
+                self.put_last(number, end.event);
             } else {
-                return false;
+                firsts.push((number, end.event));
             }
         }
-        for number in earlier.into_iter().rev() {
-            self.put_first(number, start.event);
+        for (number, event) in firsts.into_iter().rev() {
+            self.put_first(number, event);
         }
         true
     }
@@ -200,8 +209,8 @@ impl<'p> LocalSearch<'p> {
     fn mend(&mut self, flaw: u32) {
         let (sources, before) = (self.sources(flaw), self.draft.flaws.cost);
         let mut tried: Vec<(i64, Puts)> = Vec::new();
-        for turn in 0..TRIES {
-            let is_possible = if turn == 0 && self.op(flaw).is_info() {
+        for _ in 0..TRIES {
+            let is_possible = if self.op(flaw).is_info() && self.dice.random_ratio(1, 3) {
                 self.put(flaw, None);
                 true
             } else {
@@ -217,14 +226,17 @@ impl<'p> LocalSearch<'p> {
             let redo = undo.map(|(number, old)| (number, self.draft.put(number, old))).collect();
             tried.extend(is_possible.then_some((harm, redo)));
         }
-        let best = tried.into_iter().min_by_key(|(harm, _)| *harm);
-        if best.as_ref().is_none_or(|(harm, _)| *harm >= 0) {
+        let best = tried.iter().min_by_key(|(harm, _)| *harm);
+        if best.is_none_or(|(harm, _)| *harm >= 0) {
             self.draft.flaws.weigh_more(flaw);
         }
-        if let Some((harm, redo)) = best
-            && (harm <= 0 || self.dice.random_bool(NOISE))
-        {
-            for (number, point) in redo.into_iter().rev() {
+        let chosen = if self.dice.random_bool(NOISE) {
+            tried.choose(&mut self.dice)
+        } else {
+            best.filter(|(harm, _)| *harm <= 0)
+        };
+        if let Some((_, redo)) = chosen {
+            for (number, point) in redo.iter().copied().rev() {
                 self.draft.put(number, point);
             }
         }

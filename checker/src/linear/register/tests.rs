@@ -36,9 +36,19 @@ fn decide(
             None
         }
         Search::Counterexample(number) => Some(kept[number as usize].op),
-        Search::GaveUp(gave_up) => panic!("{gave_up:?} on a small history"),
+        Search::GaveUp(gave_up) => panic!("{engines:?}: {gave_up:?}\n{}", shown(events)),
     };
     (refuting, searched.engine)
+}
+
+fn local_search_gives_up(events: &[crate::Event], rules: &RegisterOptions) -> bool {
+    let recorded = History::from_events(events).expect("made histories are well-formed");
+    let interned = crate::linear::InternedRules::new(rules, &recorded.values);
+    let items: Vec<Item> = interned.items(&recorded.keys[0].ops).collect();
+    let plan = Plan::new(&keep_observable(&items), interned.initial);
+    let budget = Budget { steps: 50, ..Budget::GENEROUS };
+    let searched = run_in_turns::<u64>(&plan, &[Engine::LocalSearch], 1, budget);
+    matches!(searched.search, Search::GaveUp(_))
 }
 
 #[test]
@@ -72,10 +82,10 @@ fn searches_agree_with_the_oracle_and_refute_at_the_same_return() {
             let mut turned = ENGINES;
             turned.rotate_left(seed as usize % ENGINES.len());
             let mut others = vec![&turned[..], &[Engine::DepthFirst], &[Engine::CallOrder]];
-            // These cannot refute, so they need another search to end an invalid history.
-            let finders =
-                [[Engine::Beam, Engine::CallOrder], [Engine::LocalSearch, Engine::CallOrder]];
-            others.extend(finders.iter().map(|pair| &pair[..2 - usize::from(expected)]));
+            // These cannot refute.
+            let finders = [&[Engine::Beam][..], &[Engine::LocalSearch]];
+            others.extend(finders.into_iter().filter(|_| expected));
+            assert!(expected || local_search_gives_up(&events, rules), "{}", shown(&events));
             for engines in others {
                 let (found, engine) = decide(&events, rules, (engines, 0));
                 assert_eq!(found, refuting, "{engines:?} {rules:?}\n{}", shown(&events));

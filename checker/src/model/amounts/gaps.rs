@@ -230,7 +230,7 @@ fn between_stops(layout: &Layout<Act>) -> Option<Vec<Gap>> {
     stops.dedup();
     let sizes = stops.windows(2).map(|pair| pair[1] - pair[0]).chain([0]);
     let first_ret = layout.events.len() as u32;
-    let mut gaps: Vec<Gap> = sizes.map(|size| Gap { size, first_ret, ..Gap::default() }).collect();
+    let mut gaps: Vec<Gap> = sizes.map(|size| Gap { first_ret, size, ..Gap::default() }).collect();
     for (call, number) in layout.calls() {
         let Planned { act, ret, .. } = layout.ops[number as usize];
         let Some(ends) = ends(act) else { continue };

@@ -36,6 +36,12 @@ struct Stop {
 
 /// Searches for a linearization. `None` if the number may fall, or is too large for a state of the search.
 pub(super) fn check(calls: &[Call<Amount>], budget: Budget) -> Option<Searched> {
+    let (plan, numbers) = plan(calls)?;
+    Some(run(&plan, budget).renamed(&numbers))
+}
+
+/// The plan, and which call each of its operations is.
+fn plan(calls: &[Call<Amount>]) -> Option<(Plan, Vec<u32>)> {
     let total: i128 = calls.iter().map(|call| call.op.adds).sum();
     u32::try_from(total).ok()?;
     let (mut numbers, mut ops) = (Vec::new(), Vec::new());
@@ -51,9 +57,7 @@ pub(super) fn check(calls: &[Call<Amount>], budget: Budget) -> Option<Searched> 
     let stops = stops(&layout);
     let usual =
         (total / calls.iter().filter(|call| call.op.adds > 0).count().max(1) as i128) as i64;
-    let plan = Plan { layout, stops, usual };
-    let searched = run(&plan, budget);
-    Some(searched.renamed(&numbers))
+    Some((Plan { layout, stops, usual }, numbers))
 }
 
 /// The stops in ascending order.
@@ -197,3 +201,6 @@ impl<S: Slots> System<S> for Rising<'_, S> {
         0
     }
 }
+
+#[cfg(test)]
+mod tests;
