@@ -1,12 +1,13 @@
 //! Register values and their interning: operations hold the number of a value.
 
+use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::fmt;
 
 use crate::datum::Datum;
 
 /// A value that a register can hold.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Value {
     /// Never written: JSON `null`, EDN `nil`.
     Nil,
@@ -49,6 +50,18 @@ impl Value {
         })
     }
 
+    /// The kind and the contents of a value, except for an integer.
+    fn sort_key(&self) -> (u8, &str, Option<&Datum>) {
+        match self {
+            Self::Nil => (0, "", None),
+            Self::Bool(value) => (1 + u8::from(*value), "", None),
+            Self::Int(_) => (3, "", None),
+            Self::Text(text) => (4, text, None),
+            Self::Keyword(name) => (5, name, None),
+            Self::Document(datum) => (6, "", Some(datum)),
+        }
+    }
+
     /// Converts the value back to its form in an event.
     pub fn to_datum(&self) -> Datum {
         match self {
@@ -59,6 +72,29 @@ impl Value {
             Self::Keyword(name) => Datum::Keyword(name.clone()),
             Self::Document(datum) => (**datum).clone(),
         }
+    }
+}
+
+/// Kinds of values are ordered as they are declared. Large sets mostly hold integers, so that case is inlined.
+impl Ord for Value {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        match (self, other) {
+            (Self::Int(one), Self::Int(other)) => one.cmp(other),
+            _ => compare_others(self, other),
+        }
+    }
+}
+
+#[inline(never)]
+fn compare_others(one: &Value, other: &Value) -> Ordering {
+    one.sort_key().cmp(&other.sort_key())
+}
+
+impl PartialOrd for Value {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

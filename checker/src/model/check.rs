@@ -89,8 +89,7 @@ pub(crate) fn check(part: &dyn Part, budget: Budget) -> CallReport {
         Some(VersionOrder::Contradiction(elements)) => Some(elements),
         None => None,
     };
-    let index = Index::new(part);
-    let (Searched { search, mut engine, steps }, elements) = search(part, &index, suspects, budget);
+    let (Searched { search, mut engine, steps }, elements, index) = search(part, suspects, budget);
     let proof = match search {
         Search::Linearization(order) => CallProof::Linearization(order),
         Search::GaveUp(gave_up) if elements.is_empty() => CallProof::GaveUp(gave_up),
@@ -158,29 +157,29 @@ const NEIGHBOURS: usize = 4;
 /// Tries the `suspects` that the model found, if any. Then runs up to three searches: a short one for a linearization
 /// of the whole object, short ones for one or two elements that are invalid on their own, and finally a full
 /// search. Returns the elements to which the search was restricted or, if it gave up, those that are known to
-/// contradict each other.
+/// contradict each other; and an index that has them.
 fn search(
     part: &dyn Part,
-    index: &Index,
     suspects: Option<BTreeSet<Value>>,
     mut budget: Budget,
-) -> (Searched, BTreeSet<Value>) {
+) -> (Searched, BTreeSet<Value>, Index) {
     let quick = |count: usize, budget: Budget| {
         let steps = STEPS_PER_OP * count as u64 + 1000;
         Budget { steps: steps.min(budget.steps), ..budget }
     };
     let mut known = BTreeSet::new();
     // Searches for a violation by these elements alone.
-    let refute = |elements: &BTreeSet<Value>, budget| {
+    let refute = |index: &Index, elements: &BTreeSet<Value>, budget| {
         let (numbers, rest) = part.rest(&index.numbers(elements), Some(elements), OPEN);
         system::check(&*rest, quick(numbers.len(), budget)).renamed(&numbers)
     };
     if let Some(elements) = suspects {
-        let searched = refute(&elements, budget);
+        let index = Index::new(part, Some(&elements));
+        let searched = refute(&index, &elements, budget);
         match searched.search {
             Search::Counterexample(_) => {
                 let engine: Engine = part.without_search().0;
-                return (Searched { engine, ..searched }, elements);
+                return (Searched { engine, ..searched }, elements, index);
             }
             // The verdict is settled, so further searches could only find a better counterexample.
             Search::GaveUp(_) => {
@@ -189,28 +188,34 @@ fn search(
             Search::Linearization(_) => {}
         }
     }
+    let index = Index::new(part, None);
     if index.calls_of.len() > 1 {
         let op_count = part.calls().len();
         let searched = system::check(part, quick(op_count, budget));
         if !matches!(searched.search, Search::GaveUp(_)) {
-            return (searched, index.calls_of.keys().cloned().collect());
+            return (searched, index.calls_of.keys().cloned().collect(), index);
         }
         let effort = Effort::of(budget);
+        let mut refuted = None;
         for elements in index.few(&part.hints().seen) {
             let op_count = index.numbers(&elements).len() + 10;
             if effort.next_search(STEPS_PER_OP as usize * op_count + index.shown).is_err() {
                 break;
             }
-            let searched = refute(&elements, budget);
+            let searched = refute(&index, &elements, budget);
             effort.spend(searched.steps, false);
             if matches!(searched.search, Search::Counterexample(_)) {
-                return (searched, elements);
+                refuted = Some((searched, elements));
+                break;
             }
+        }
+        if let Some((searched, elements)) = refuted {
+            return (searched, elements, index);
         }
     }
     let searched = system::check(part, budget);
     let gave_up = matches!(searched.search, Search::GaveUp(_));
-    (searched, if gave_up { known } else { index.calls_of.keys().cloned().collect() })
+    (searched, if gave_up { known } else { index.calls_of.keys().cloned().collect() }, index)
 }
 
 /// An index of operations by element.
@@ -223,15 +228,18 @@ struct Index {
 }
 
 impl Index {
-    fn new(part: &dyn Part) -> Self {
+    /// The index of these elements, or of all.
+    fn new(part: &dyn Part, only: Option<&BTreeSet<Value>>) -> Self {
         let mut index = Self { calls_of: BTreeMap::new(), of_all: Vec::new(), shown: 0 };
         for op in 0..part.calls().len() as u32 {
             let of_all = part.is_of_all(op);
             index.of_all.extend(of_all.then_some(op));
-            for element in part.elements(op) {
-                index.shown += usize::from(of_all);
-                let calls_of = index.calls_of.entry(element).or_default();
-                calls_of.extend((!of_all).then_some(op));
+            let elements = part.elements(op);
+            index.shown += if of_all { elements.len() } else { 0 };
+            for element in elements {
+                if only.is_none_or(|only| only.contains(&element)) {
+                    index.calls_of.entry(element).or_default().extend((!of_all).then_some(op));
+                }
             }
         }
         index

@@ -131,7 +131,7 @@ impl Model for Counter {
     }
 
     fn anomaly(&self, calls: &[Call<CounterOp>], budget: Budget) -> Anomaly {
-        anomaly(self, calls, &Effort::of(budget))
+        anomaly(self, calls, budget)
     }
 
     fn hierarchy(

@@ -45,7 +45,14 @@ pub(super) fn elements(event: &Event) -> Result<Vec<Value>, ReadError> {
     let Datum::List(items) = &event.value else {
         return Err(wrong_value(event, &event.value, "a list of all elements, such as [1, 2, 3]"));
     };
-    items.iter().map(|item| any_value(event, item)).collect()
+    let mut values = Vec::with_capacity(items.len());
+    for item in items {
+        values.push(match item {
+            Datum::Int(integer) => Value::Int(*integer),
+            _ => any_value(event, item)?,
+        });
+    }
+    Ok(values)
 }
 
 /// Formats the first values as in `1, 2, 3`.

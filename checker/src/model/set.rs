@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 
 use super::chain::{self, Link, Shape};
 use super::events::{element, elements, listed, unknown_function, wrong_value};
@@ -116,17 +116,10 @@ impl Counts {
     fn add(&mut self, calls: &[Call<SetOp>]) {
         let mut reads = Vec::new();
         let mut acknowledged: Vec<(&Value, u32)> = Vec::new();
-        let mut first_read: FxHashMap<&Value, u32> = FxHashMap::default();
         for Call { op, call, ret, .. } in calls {
             match op {
                 SetOp::Add(element, _) => acknowledged.push((element, *ret)),
-                SetOp::Read(found) => {
-                    reads.push((*call, found));
-                    for element in found {
-                        let first = first_read.entry(element).or_insert(OPEN);
-                        *first = (*first).min(*ret);
-                    }
-                }
+                SetOp::Read(found) => reads.push((*call, *ret, found)),
                 SetOp::Remove(..) | SetOp::Contains(..) => return,
             }
         }
@@ -135,15 +128,33 @@ impl Counts {
         }
         acknowledged.sort_unstable();
         acknowledged.dedup_by_key(|(element, _)| *element);
-        for (element, ret) in acknowledged {
-            let read = first_read.get(element).copied().unwrap_or(OPEN);
+        // For each element: the first return of a read that has it, and how many of the last reads all have it.
+        let mut seen = vec![(OPEN, 0); acknowledged.len()];
+        for (later, (_, ret, found)) in reads.iter().rev().enumerate() {
+            let mut place = 0;
+            for element in *found {
+                // Both lists are sorted, and the next element is usually the next one that was added.
+                if acknowledged.get(place).is_some_and(|(added, _)| *added < element) {
+                    place += acknowledged[place..].partition_point(|(added, _)| *added < element);
+                }
+                if acknowledged.get(place).is_some_and(|(added, _)| *added == element) {
+                    let (read, streak) = &mut seen[place];
+                    *read = (*read).min(*ret);
+                    *streak += usize::from(*streak == later);
+                    place += 1;
+                }
+            }
+        }
+        for ((_, ret), (read, streak)) in acknowledged.into_iter().zip(seen) {
             let since = ret.min(read);
             self.known += usize::from(since != OPEN);
-            let mut later = reads.iter().rev().take_while(|(call, _)| *call > since);
-            match later.position(|(_, found)| found.binary_search(element).is_err()) {
-                Some(0) => self.lost += 1,
-                Some(_) => self.stale += 1,
-                None => self.never_read += usize::from(since != OPEN && read == OPEN),
+            let missed = reads.iter().rev().nth(streak);
+            if missed.is_none_or(|(call, ..)| *call <= since) {
+                self.never_read += usize::from(since != OPEN && read == OPEN);
+            } else if streak == 0 {
+                self.lost += 1;
+            } else {
+                self.stale += 1;
             }
         }
     }
@@ -323,7 +334,7 @@ impl Model for Set {
     }
 
     fn anomaly(&self, calls: &[Call<SetOp>], budget: Budget) -> Anomaly {
-        anomaly(self, calls, &Effort::of(budget))
+        anomaly(self, calls, budget)
     }
 
     fn hierarchy(&self, calls: &[Call<SetOp>], settled: Option<u32>, budget: Budget) -> Hierarchy {
@@ -350,13 +361,18 @@ impl Growing for Set {
 
     fn fit(&self, read: &SetOp, required: &[&SetOp], optional: &[&SetOp], _: &Effort) -> Fit {
         let SetOp::Read(found) = read else { return Fit::Fits };
-        let is_shown = |op: &&SetOp| op.element().is_some_and(|e| found.binary_search(e).is_ok());
-        if let Some(missed) = required.iter().position(|op| !is_shown(op)) {
-            return Fit::Misses(missed);
+        // Of equal elements of the read, only the first is marked.
+        let mut is_added = vec![false; found.len()];
+        for (number, op) in required.iter().chain(optional).enumerate() {
+            let place = found.partition_point(|element| Some(element) < op.element());
+            if found.get(place).is_some_and(|element| Some(element) == op.element()) {
+                is_added[place] = true;
+            } else if number < required.len() {
+                return Fit::Misses(number);
+            }
         }
-        let added = required.iter().chain(optional).filter_map(|op| op.element());
-        let added: FxHashSet<&Value> = added.collect();
-        if found.iter().all(|element| added.contains(element)) { Fit::Fits } else { Fit::Differs }
+        let fits = |place: usize| is_added[place] || place > 0 && found[place - 1] == found[place];
+        if (0..found.len()).all(fits) { Fit::Fits } else { Fit::Differs }
     }
 
     fn shows_all_of(&self, later: &SetOp, earlier: &SetOp) -> bool {

@@ -1,22 +1,25 @@
 //! Preprocessing of histories, independent of the object.
 
-use std::collections::BTreeMap;
-use std::mem;
+use std::vec;
+
+use rustc_hash::FxHashMap;
 
 use crate::error::ReadError;
 use crate::event::{EventKind, Process};
 use crate::plain::{Batches, Entry};
 
-/// Reads the first batch of events. If it has no invocations, reads all events, and if none of them is an
-/// invocation, adds one for each completion, as early as the order of its process allows: operations of different
-/// processes are concurrent. Returns the events, and whether invocations were added.
-pub(super) fn invoked(batches: Batches) -> Result<(Vec<Vec<Entry>>, bool), ReadError> {
-    let mut first = Vec::new();
-    batches(&mut first)?;
-    if !is_without_invocation(&first) {
-        return Ok((vec![first], false));
+/// Completions in a batch with added invocations.
+const BATCH: usize = 512;
+
+/// Reads the first batch of events. If it has no invocations, reads all events. If none of them is an invocation, also
+/// returns what supplies the further batches.
+pub(super) fn invoked(batches: Batches) -> Result<(Vec<Entry>, Option<Completions>), ReadError> {
+    let mut entries = Vec::new();
+    batches(&mut entries)?;
+    if !is_without_invocation(&entries) {
+        return Ok((entries, None));
     }
-    let (mut entries, mut batch) = (mem::take(&mut first), Vec::new());
+    let mut batch = Vec::new();
     loop {
         batches(&mut batch)?;
         if batch.is_empty() {
@@ -25,39 +28,52 @@ pub(super) fn invoked(batches: Batches) -> Result<(Vec<Vec<Entry>>, bool), ReadE
         entries.append(&mut batch);
     }
     if !is_without_invocation(&entries) {
-        return Ok((vec![entries], false));
+        return Ok((entries, None));
     }
     entries.retain(|entry| entry.process() != Process::Nemesis);
-    Ok((vec![with_invocations(entries)], true))
+    let (first, completions) = Completions::new(entries);
+    Ok((first, Some(completions)))
 }
 
-fn with_invocations(mut completions: Vec<Entry>) -> Vec<Entry> {
-    // An operation of unknown outcome never ends, so its process continues under another number.
-    let (mut numbers, mut next) = (BTreeMap::new(), 0..);
-    let mut number = || next.next().unwrap_or_default();
-    for entry in &mut completions {
-        let process = entry.process();
-        let client = *numbers.entry(process).or_insert_with(&mut number);
-        if entry.kind() == EventKind::Info {
-            numbers.remove(&process);
+/// The rest of a history without invocations. Each completion gets one, as early as the order of its process allows:
+/// operations of different processes are concurrent.
+pub(super) struct Completions {
+    entries: vec::IntoIter<Entry>,
+    /// For each entry, how many others lie before the next one of its process.
+    distances: vec::IntoIter<Option<u32>>,
+}
+
+impl Completions {
+    /// Also returns the first invocation of each process.
+    fn new(mut entries: Vec<Entry>) -> (Vec<Entry>, Self) {
+        let (mut first, mut distances) = (Vec::new(), vec![None; entries.len()]);
+        // The new number of each process, and its latest entry.
+        let mut latest: FxHashMap<Process, (u32, usize)> = FxHashMap::default();
+        for (place, entry) in entries.iter_mut().enumerate() {
+            let process = entry.process();
+            let earlier = latest.remove(&process);
+            let client = earlier.map_or(first.len() as u32, |(client, _)| client);
+            entry.set_process(client);
+            match earlier {
+                Some((_, earlier)) => distances[earlier] = Some((place - earlier - 1) as u32),
+                None => first.push(entry.invocation()),
+            }
+            // An operation of unknown outcome never ends, so its process continues under another number.
+            if entry.kind() != EventKind::Info {
+                latest.insert(process, (client, place));
+            }
         }
-        entry.set_process(client);
+        (first, Self { entries: entries.into_iter(), distances: distances.into_iter() })
     }
-    // The invocation of each operation follows the previous completion of its process.
-    let mut invocations = vec![Vec::new(); completions.len() + 1];
-    let mut latest = BTreeMap::new();
-    for (place, entry) in completions.iter().enumerate() {
-        let after = latest.insert(entry.process(), place + 1).unwrap_or(0);
-        invocations[after].push(entry.invocation());
+
+    /// Replaces the contents of a batch with the next events.
+    pub(super) fn next_batch(&mut self, batch: &mut Vec<Entry>) {
+        batch.clear();
+        for distance in self.distances.by_ref().take(BATCH) {
+            batch.extend(self.entries.next());
+            batch.extend(distance.map(|next| self.entries.as_slice()[next as usize].invocation()));
+        }
     }
-    let mut all = Vec::with_capacity(2 * completions.len());
-    let mut invocations = invocations.into_iter();
-    all.extend(invocations.next().into_iter().flatten());
-    for (completion, following) in completions.into_iter().zip(invocations) {
-        all.push(completion);
-        all.extend(following);
-    }
-    all
 }
 
 /// Whether there are completions, but no invocations.

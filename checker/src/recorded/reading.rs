@@ -135,7 +135,13 @@ impl LoadedHistory {
             whole_events(batch).for_each(vocabulary::for_any_object);
             Ok(())
         };
-        let (mut before, only_completions) = invoked(batches)?;
+        let (first, mut completions) = invoked(batches)?;
+        let (mut before, only_completions) = (vec![first], completions.is_some());
+        let batches: Batches = &mut |batch| {
+            let Some(completions) = &mut completions else { return batches(batch) };
+            completions.next_batch(batch);
+            Ok(())
+        };
         let (mut object, mut sniffer) = (reading.object, Sniffer::new(reading));
         while object.is_none()
             && let Some(batch) = before.last().filter(|batch| !batch.is_empty())

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use super::super::Call;
 use super::{Fit, Growing, Kind};
+use crate::anomaly::Anomaly;
+use crate::budget::Budget;
 use crate::call::OPEN;
 use crate::effort::{Effort, Exhausted};
 use crate::event::NO_TIME;
@@ -127,6 +129,15 @@ impl<'c, M: Growing> Parts<'c, M> {
         Ok(last.into_values().collect())
     }
 
+    /// Whether the last reads of all processes miss an acknowledged add. If one of them has it, other replicas only lag.
+    fn is_lost(&self, add: u32) -> bool {
+        let last = self.last_reads().unwrap_or_default();
+        let is_it = |_: &Call<M::Op>, other: &Call<M::Op>| other.call == self.call(add).call;
+        // A count does not say which add it lacks.
+        last.iter().all(|read| self.explained(*read, is_it).is_err())
+            || last.iter().all(|read| self.call(*read).op == self.call(last[0]).op)
+    }
+
     fn converges(&self) -> ModelResult {
         let last = match self.last_reads() {
             Ok(last) => last,
@@ -179,9 +190,9 @@ pub(in crate::model) fn hierarchy<M: Growing>(
     // This takes little work, so the other models must not use up the budget first.
     let converges = parts.converges();
     let stands = |consistency| match consistency {
-        Consistency::WeaklyRegular => parts.each_read(|read, add| add.ret < read.call),
+        Consistency::WeaklyRegular => parts.each_read(is_before),
         Consistency::ReadYourWrites => {
-            parts.each_read(|read, add| add.ret < read.call && add.process == read.process)
+            parts.each_read(|read, add| is_before(read, add) && add.process == read.process)
         }
         Consistency::MonotonicReads => parts.monotonic(),
         _ => converges.clone(),
@@ -189,28 +200,37 @@ pub(in crate::model) fn hierarchy<M: Growing>(
     MODELS.map(|consistency| (consistency, stands(consistency))).to_vec()
 }
 
-/// Whether some read shows a result that no choice of the adds begun by then can explain.
-pub(super) fn is_from_nowhere<M: Growing>(
+/// Determines the anomaly of an invalid history.
+pub(in crate::model) fn anomaly<M: Growing>(
     model: &M,
     calls: &[Call<M::Op>],
-    effort: &Effort,
-) -> bool {
-    let Ok(parts) = Parts::new(model, calls, None, effort) else { return false };
-    matches!(parts.each_read(|_, _| false), ModelResult::Violated(_))
+    budget: Budget,
+) -> Anomaly {
+    let effort = &Effort::after(0, budget);
+    let Ok(parts) = Parts::new(model, calls, None, effort) else { return Anomaly::Contradiction };
+    let is_lost = matches!(
+        parts.converges(),
+        ModelResult::Violated(Violation::Stale { missed, .. }) if parts.is_lost(missed)
+    );
+    // The last reads most likely show the violation, and the effort may not last for all.
+    let mut irregular = None;
+    for read in parts.reads.iter().rev() {
+        if let Err(ModelResult::Violated(violation)) = parts.explained(*read, is_before) {
+            if matches!(parts.explained(*read, |_, _| false), Err(ModelResult::Violated(_))) {
+                return Anomaly::UnwrittenValue;
+            }
+            irregular = Some(violation);
+        }
+    }
+    match irregular {
+        _ if is_lost => Anomaly::LostWrite,
+        Some(Violation::Stale { .. }) => Anomaly::StaleRead,
+        None if matches!(parts.monotonic(), ModelResult::Violated(_)) => Anomaly::NewOldInversion,
+        _ => Anomaly::Contradiction,
+    }
 }
 
-/// Whether the last reads of all processes miss an acknowledged add. If one of them has it, other replicas only lag.
-pub(super) fn is_lost<M: Growing>(
-    model: &M,
-    calls: &[Call<M::Op>],
-    add: u32,
-    effort: &Effort,
-) -> bool {
-    let Ok(parts) = Parts::new(model, calls, None, effort) else { return false };
-    let last = parts.last_reads().unwrap_or_default();
-    let misses =
-        |read: &u32| parts.explained(*read, |_, other| other.call == parts.call(add).call).is_err();
-    // A count does not say which add it lacks.
-    last.iter().all(misses)
-        || last.iter().all(|read| parts.call(*read).op == parts.call(last[0]).op)
+/// Whether an add had returned when a read was called.
+fn is_before<O>(read: &Call<O>, add: &Call<O>) -> bool {
+    add.ret < read.call
 }

@@ -2,12 +2,12 @@
 //! and sets. Adds commute, so a read is explained not by an order but by a *subset* of the adds.
 //!
 //! The models correspond to those of registers:
-//! - [`Consistency::WeaklyRegular`]: each read includes all adds that had completed before it began, and none that
+//! - [`WeaklyRegular`](crate::Consistency::WeaklyRegular): each read includes all adds that had completed before it began, and none that
 //!   began after it had ended;
-//! - [`Consistency::ReadYourWrites`]: each read includes all earlier adds of its process;
-//! - [`Consistency::MonotonicReads`]: a process never sees less than it has seen before; a counter without
+//! - [`ReadYourWrites`](crate::Consistency::ReadYourWrites): each read includes all earlier adds of its process;
+//! - [`MonotonicReads`](crate::Consistency::MonotonicReads): a process never sees less than it has seen before; a counter without
 //!   subtractions never decreases;
-//! - [`Consistency::Convergence`]: once adds have stopped (and after the `settled` event, if there is one), all
+//! - [`Convergence`](crate::Consistency::Convergence): once adds have stopped (and after the `settled` event, if there is one), all
 //!   processes read the same result, which includes all acknowledged adds.
 //!
 //! An add of unknown outcome may be included or not; a failed one must not be. A model is undecided if the read can
@@ -16,12 +16,10 @@
 mod conditions;
 mod sums;
 
-use super::{Call, Model};
-use crate::anomaly::Anomaly;
+use super::Model;
 use crate::effort::Effort;
-use crate::hierarchy::{Consistency, ModelResult, Violation};
 
-pub(super) use conditions::hierarchy;
+pub(super) use conditions::{anomaly, hierarchy};
 pub(super) use sums::fit as fit_sum;
 
 /// The role of an operation.
@@ -64,30 +62,4 @@ pub(crate) trait Growing: Model {
     fn shows_all_of(&self, later: &Self::Op, earlier: &Self::Op) -> bool;
     /// Whether an add subtracts.
     fn takes_away(&self, add: &Self::Op) -> bool;
-}
-
-/// Determines the anomaly of an invalid history.
-pub(super) fn anomaly<M: Growing>(model: &M, calls: &[Call<M::Op>], effort: &Effort) -> Anomaly {
-    let results = hierarchy(model, calls, None, effort);
-    let breaks = |consistency| match results.iter().find(|(other, _)| *other == consistency) {
-        Some((_, ModelResult::Violated(violation))) => Some(violation),
-        _ => None,
-    };
-    if conditions::is_from_nowhere(model, calls, effort) {
-        return Anomaly::UnwrittenValue;
-    }
-    match (
-        breaks(Consistency::Convergence),
-        breaks(Consistency::WeaklyRegular),
-        breaks(Consistency::MonotonicReads),
-    ) {
-        (Some(Violation::Stale { missed, .. }), ..)
-            if conditions::is_lost(model, calls, *missed, effort) =>
-        {
-            Anomaly::LostWrite
-        }
-        (_, Some(Violation::Stale { .. }), _) => Anomaly::StaleRead,
-        (_, None, Some(_)) => Anomaly::NewOldInversion,
-        _ => Anomaly::Contradiction,
-    }
 }

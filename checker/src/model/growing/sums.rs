@@ -33,7 +33,7 @@ pub(crate) fn fit(seen: i128, required: &[i128], optional: &[i128], effort: &Eff
     else {
         return Fit::Unclear;
     };
-    if effort.look_at(tried as usize).is_err() {
+    if effort.look_at(tried as usize / 64 + sizes.len()).is_err() {
         return Fit::Unclear;
     }
     if comes_to(&sizes, wanted as usize) { Fit::Fits } else { Fit::Differs }
@@ -63,15 +63,17 @@ fn is_complete(rising: &[u128]) -> bool {
 
 /// Whether a subset adds up to `wanted`.
 fn comes_to(sizes: &[u128], wanted: usize) -> bool {
-    let mut reached = vec![false; wanted + 1];
-    reached[0] = true;
+    // One bit for each sum.
+    let mut reached = vec![0_u64; wanted / 64 + 1];
+    reached[0] = 1;
     for size in sizes.iter().filter(|size| **size <= wanted as u128) {
-        let size = *size as usize;
-        for sum in (size..=wanted).rev() {
-            reached[sum] |= reached[sum - size];
+        let (words, bits) = (*size as usize / 64, *size as u32 % 64);
+        for word in (words..reached.len()).rev() {
+            let below = if word > words { reached[word - words - 1] } else { 0 };
+            reached[word] |= reached[word - words] << bits | below.unbounded_shr(64 - bits);
         }
     }
-    reached[wanted]
+    reached[wanted / 64] >> (wanted % 64) & 1 == 1
 }
 
 #[cfg(test)]
