@@ -42,6 +42,7 @@ const REPEATED: &str = "a value is written twice";
 const TOLD_APART: &str = "values are written twice, but each read can have seen only one of the \
                           writes";
 const SOURCELESS: &str = "a read returned a value that no write can have left";
+const UNCHANGED: &str = "two reads differ, although no write can lie between them";
 const SILENT_FAILURES: &str = "a failed compare-and-set does not tell which value it found";
 
 pub(super) struct Decider {
@@ -111,7 +112,13 @@ impl Decider {
             }
             ByZones::Decided(found, _) => Decision::at_once(found, Engine::ForcedReads, TOLD_APART),
             ByZones::Open => self.by_search(items, initial, SILENT_FAILURES),
-            ByZones::NotDistinct => self.by_search(items, initial, REPEATED),
+            ByZones::NotDistinct => match super::unchanged::find(items) {
+                Some(reads) => {
+                    let found = Found::Counterexample(Culprits::Ops(reads.to_vec()));
+                    Decision::at_once(found, Engine::ForcedReads, UNCHANGED)
+                }
+                None => self.by_search(items, initial, REPEATED),
+            },
         }
     }
 

@@ -11,6 +11,7 @@ mod place;
 mod register;
 pub(crate) mod stale;
 mod tell_apart;
+mod unchanged;
 mod zones;
 
 pub(crate) use classify::failed_writer;

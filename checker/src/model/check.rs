@@ -122,7 +122,7 @@ fn shortest_invalid(part: &dyn Part, until: u32, steps: u64, budget: Budget) -> 
     let mut returns: Vec<u32> =
         calls.iter().map(|call| call.ret).filter(|ret| *ret <= until).collect();
     returns.sort_unstable();
-    let steps = budget.steps.min(2 * steps + STEPS_IF_SETTLED + STEPS_PER_OP * calls.len() as u64);
+    let steps = budget.steps.min(2 * steps + STEPS_IF_SETTLED / 4);
     let (mut valid, mut invalid, mut is_first) = (0, returns.len() - 1, true);
     // Most often, the history is valid just before.
     let mut next = invalid.saturating_sub(1);

@@ -11,7 +11,7 @@ use crate::verdict::{Budget, Verdict};
 use crate::verify::Rejection;
 
 pub(super) const NO_REGISTER: &str = "the object is not a register";
-pub(super) const OWN_RULE: &str = "only a weaker rule could be checked";
+pub(super) const OWN_RULE: &str = "the object's own rule holds, but more cannot be checked";
 
 /// The keys of a history of any object.
 pub(super) trait Keys: Send + Sync {

@@ -305,3 +305,16 @@ fn a_bank_does_not_pass_if_all_transfers_precede_its_first_read() {
     let keys = recorded.examine_model(Consistency::Linearizable, Budget::GENEROUS, 1, &mut || ());
     assert_eq!(keys[0].1.verdict(), Verdict::Unknown);
 }
+
+#[test]
+fn final_reads_of_a_crowded_register_that_differ_are_refuted_without_a_search() {
+    for seed in 0..scaled(100) {
+        let crowd = Crowd { unknown: 0.0, ..Crowd::large(Object::Register, 100, 1000, 3) };
+        let mut events = crowd.history(&mut rng(seed));
+        for value in [1, 2] {
+            let read = |kind| event(0, kind, "read", Datum::Int(value));
+            events.extend([EventKind::Invoke, EventKind::Ok].map(read));
+        }
+        assert_eq!(decided(Object::Register, &events, 1000).verdict(), Verdict::Invalid);
+    }
+}

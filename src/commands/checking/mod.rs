@@ -321,7 +321,7 @@ fn check_loaded(args: &Check, path: &Path, loaded: &Loaded, limits: Limits) -> R
     let found = if let Some(consistency) = args.condition.beyond_default(recorded.object) {
         ensure!(
             args.certificate.is_none(),
-            "{}: a certificate of a {} only covers its own rule; leave out --consistency",
+            "{}: a certificate of a {} only covers its own rule, which is weaker; leave out --certificate",
             path.display(),
             recorded.object.name()
         );
