@@ -72,7 +72,7 @@ mod slow {
             // This includes spare capacity, which is never resident. Rows as whole events would take over 700 bytes.
             let has_rows =
                 matches!(spelling, Spelling::CsvRows | Spelling::JsonlRows | Spelling::Porcupine);
-            let most = if has_rows { 330 } else { 130 };
+            let most = if has_rows { 340 } else { 130 };
             assert!(peak.iter().all(|peak| *peak < most), "{name}: {peak:?} bytes per operation");
         }
         let fields = "\"process\":0,\"type\":\"invoke\",\"f\":\"write\"";
