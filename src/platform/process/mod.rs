@@ -4,14 +4,16 @@
 //! and kills all its descendants, too. The [`Warden`] ends the commands and clients of a run.
 
 mod crash;
+mod log;
 mod out_of_memory;
+mod relay;
 mod supervisor;
 mod table;
 mod waits;
 mod warden;
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -22,23 +24,23 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, getppid, kill_process, kill_process_group};
 
+use log::last_bytes;
 use table::stop_descendants;
 
 use crate::mask::Mask;
 
 pub use crash::Crash;
+pub use log::{last_lines, without_colours};
 pub use rustix::process::Signal;
 pub use supervisor::{OnParentDeath, STOP, Supervisor, supervise};
 pub use table::{Identity, descendants, end_orphans, exists, prepare_kill, signal_descendants};
 pub use waits::ThreadWaits;
 pub use warden::{Mark, Warden, guard};
 
-/// How much of the end of a log is read for its last lines.
+/// How much of the end of a log is searched for a recent line.
 const LAST_BYTES: u64 = 4 << 10;
 /// How much is read for a crash. Go may print the stacks of all goroutines after its message.
 const CRASH_BYTES: u64 = 8 << 20;
-/// Most lines of a log in an error message.
-const LAST_LINES: usize = 5;
 /// Polling interval for process exit.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// Timeout for a supervisor to exit.
@@ -231,28 +233,6 @@ impl Drop for Process {
 
 fn end_of(log: &Path) -> io::Result<File> {
     File::options().create(true).append(true).open(log)
-}
-
-/// At most `count` bytes from the end of a log, and none before `start`.
-fn last_bytes(log: &Path, start: u64, count: u64) -> io::Result<String> {
-    let mut file = File::open(log)?;
-    let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(count).max(start)))?;
-    let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
-
-pub fn last_lines(log: &Path) -> io::Result<String> {
-    // Reports would escape the tabs that indent a trace.
-    let text = last_bytes(log, 0, LAST_BYTES)?.replace("\n\t", "\n    ");
-    let mut lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-    // A program that rejects its arguments says why before it prints its usage.
-    if let Some(usage) = lines.iter().rposition(|line| *line == "Usage:").filter(|at| *at > 0) {
-        lines.truncate(usage);
-    }
-    let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
-    Ok(last.iter().flat_map(|line| ["\n  ", line]).collect())
 }
 
 type Order = (Command, SyncSender<io::Result<Child>>);

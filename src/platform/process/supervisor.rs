@@ -17,6 +17,7 @@ use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal as Signals, SignalKind, signal};
 use tokio::time::timeout;
 
+use super::relay::Relay;
 use super::table::{mark_own, signal_descendants};
 use super::{LOOK_EVERY, Signal, hear_of_death};
 
@@ -84,7 +85,7 @@ pub fn supervise(
     on_parent_death: &OnParentDeath,
 ) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
-    let mut group = None;
+    let (mut group, mut relay) = (None, None);
     let code = runtime.block_on(async {
         let mut children = signal(SignalKind::child())?;
         let mut orders = Orders::listen()?;
@@ -94,13 +95,18 @@ pub fn supervise(
         }
         hear_of_death(parent, Signal::HUP)?;
         // In its own process group, the program's signals to its group do not reach the supervisor.
-        let id = program.process_group(0).spawn()?.id();
+        relay = Relay::of(&mut program)?;
+        let started = program.process_group(0).spawn();
+        // It holds the pipe of the relay open.
+        drop(program);
+        let id = started?.id();
         group = Pid::from_raw(id as i32).filter(|_| !adopts);
         let has_lost_parent = tokio::select! {
             code = end_of(id, &mut children) => return Ok(code),
             line = super::out_of_memory::wait() => {
                 // After its end, so that this is the last line of its log.
                 end_all();
+                relay = None;
                 let _ = writeln!(io::stderr(), "\n{line}");
                 false
             }
@@ -119,6 +125,7 @@ pub fn supervise(
     if let Some(group) = group {
         let _ = kill_process_group(group, Signal::KILL);
     }
+    drop(relay);
     code
 }
 

@@ -132,6 +132,11 @@ pub(super) fn c(lines: &[&str]) -> Option<Crash> {
     })
 }
 
+/// Python prints the tracebacks of a group of exceptions behind an indented bar.
+pub(super) fn outside_group(line: &str) -> &str {
+    line.trim_start().strip_prefix("| ").filter(|_| line.starts_with("  ")).unwrap_or(line)
+}
+
 /// The innermost frame comes last. Those in Python's own library only pass on what their caller did wrong.
 pub(super) fn python(lines: &[&str]) -> Option<Crash> {
     let start = lines.iter().rposition(|line| line.starts_with("Traceback (most recent call"))?;
@@ -146,6 +151,18 @@ pub(super) fn python(lines: &[&str]) -> Option<Crash> {
         |(path, _): &&(&str, &str)| !path.contains("/lib/python") || path.contains("-packages/");
     let frame = frames.iter().rev().find(is_own).or(frames.last());
     Some(Crash::new(rest[end], frame.map_or("", |(_, function)| function)))
+}
+
+/// A fatal signal in the JVM. Its frame is such as `# C  [libc.so.6+0x16b]  memcpy+0x1b`.
+pub(super) fn jvm_signal(lines: &[&str]) -> Option<Crash> {
+    let heading = lines.iter().rposition(|line| *line == "# Problematic frame:")?;
+    let mut before = lines[..heading].iter().rev();
+    let signal = before.find_map(|line| line.strip_prefix("#  SIG")?.split(' ').next());
+    let mut words = lines.get(heading + 1)?.split_whitespace().skip(2);
+    let is_name = |word: &&str| word.contains(['+', '(']) && !word.starts_with('[');
+    let frame = words.clone().find(is_name).or_else(|| words.next())?;
+    let frame = frame.trim_start_matches('[').split(['+', '(']).next()?;
+    Some(Crash::new(&signal.map_or("fatal error".to_owned(), |name| format!("SIG{name}")), frame))
 }
 
 /// An exception, followed by frames that start with `at`. Java prints the first cause last.

@@ -33,7 +33,11 @@ impl Crash {
 
     /// The crash of a program that has logged this, and has ended with this exit status.
     pub(super) fn of(log: &str, status: &str) -> Option<Self> {
-        let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
+        let lines: Vec<&str> = log
+            .lines()
+            .map(languages::outside_group)
+            .filter(|line| !line.trim().is_empty())
+            .collect();
         let unindented = lines.iter().enumerate().rev();
         let mut unindented = unindented.filter(|(_, line)| !line.starts_with(char::is_whitespace));
         let recent = &lines[unindented.nth(LINES_AFTER_MAX).map_or(0, |(index, _)| index)..];
@@ -41,6 +45,7 @@ impl Crash {
         languages::go(&lines)
             .or_else(|| languages::go_signal(&lines))
             .or_else(|| languages::sanitizer(&lines))
+            .or_else(|| languages::jvm_signal(recent))
             .or_else(|| languages::rust(recent))
             .or_else(|| languages::c(recent))
             .or_else(|| languages::python(recent))
