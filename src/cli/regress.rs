@@ -59,7 +59,7 @@ pub(super) struct RegressArgs {
     /// Time limit; tests that it cuts short are inconclusive.
     #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
-    /// Run only the faults around each failure, and only a few times. A pass is less sure.
+    /// Run only the workload that has failed, a few times at once. A pass is less sure.
     #[arg(long)]
     quick: bool,
     /// Exit as `git bisect run` expects: with 125 if the result is open, or if the cluster does not start.

@@ -114,7 +114,7 @@ pub fn run_tests(args: &Regress) -> Result<(Reply, Vec<Regression>)> {
     let mut suite = Suite::new(unreadable, args.jobs);
     for mut test in ready {
         if args.quick {
-            test.make_quick()?;
+            test.make_quick();
         }
         let runs = test.runs_needed();
         suite.add(test, (runs, runs), true)?;

@@ -67,6 +67,11 @@ pub(super) trait Hosts: Debug {
         false
     }
 
+    /// Whether the command that begins a fault of the user, or the one that ends it, has yet to succeed.
+    fn is_under_way(&self, _fault: &str, _is_end: bool) -> bool {
+        false
+    }
+
     /// What became of the leader so far; `None` unless that is counted.
     fn failovers(&self) -> Option<quorate_harness::world::Failovers> {
         None

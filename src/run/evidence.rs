@@ -14,6 +14,7 @@ use quorate_harness::world::LiveError;
 use quorate_harness::world::servers::CorruptionReport;
 use rustc_hash::FxHashMap;
 
+use crate::ledgers::Ledgers;
 use crate::siblings;
 
 /// The evidence of a run that its values do not carry.
@@ -74,6 +75,12 @@ pub struct StoreEvidence {
     pub rule: Option<RuleAnswer>,
     /// The first match of each pattern that must never be logged.
     pub forbidden_lines: Vec<ForbiddenLine>,
+    /// Why a log could not be searched for them, as a clause.
+    pub unread_log: Option<String>,
+    /// The first successful answer whose result had the wrong form.
+    pub wrong_form: Option<WrongForm>,
+    /// `None` unless the transfers of banks must last.
+    pub ledgers: Option<Ledgers>,
     /// The failure of a node that has stopped the run.
     pub node_failure: Option<NodeFailure>,
     /// The crashes of nodes that a fault had given a reason to exit, as clauses.
@@ -128,12 +135,28 @@ pub struct OwnOutcomes {
     pub has_failed_finally: bool,
 }
 
+/// An answer that claims success, with a result that its operation cannot have.
+#[derive(Debug, Clone)]
+pub struct WrongForm {
+    pub node: NodeId,
+    pub operation: Operation,
+    pub at: Nanos,
+    /// The answer, and the form that was expected.
+    pub text: String,
+    /// The number of such answers.
+    pub count: u64,
+}
+
 /// The verdict of a rule of the user. Each has its reason as a clause.
 #[derive(Debug, Clone)]
 pub enum RuleAnswer {
     Valid(String),
-    /// With the operations that the rule cites, one in each line.
-    Invalid(String, String),
+    /// With the operations that the rule cites, one in each line, and its own name for the kind of violation.
+    Invalid {
+        reason: String,
+        cited: String,
+        name: Option<String>,
+    },
     /// Also if its command has crashed, has hung, or has answered in another form.
     Unknown(String),
 }

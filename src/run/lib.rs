@@ -14,6 +14,7 @@ mod error;
 pub mod evidence;
 pub mod judge;
 pub mod known_bugs;
+mod ledgers;
 pub mod life;
 pub mod probe;
 pub mod record;

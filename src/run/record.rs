@@ -137,6 +137,13 @@ impl<'f> Recorder<'f> {
         self.values = Some((field, Datum::List(values)));
     }
 
+    /// Gives the next completion the text of its error.
+    pub(crate) fn with_error_text(&mut self, text: &str) {
+        if self.keeps_events() {
+            self.values = Some(("error-text", Datum::text(text)));
+        }
+    }
+
     pub(crate) fn keeps_history(&self) -> bool {
         self.builder.is_some()
     }

@@ -49,7 +49,7 @@ const COMMANDS: [&str; 12] = [
     "backup",
     "restore",
 ];
-const OTHERS: [&str; 32] = [
+const OTHERS: [&str; 33] = [
     "port",
     "peer",
     "http",
@@ -81,6 +81,7 @@ const OTHERS: [&str; 32] = [
     "services",
     "faults",
     "forbidden_logs",
+    "redelivery",
     "rule",
 ];
 /// The variables that describe one node.

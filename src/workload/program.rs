@@ -13,13 +13,14 @@ use super::resolve::one_of;
 use super::system::besides_nodes;
 
 /// The guarantees that a program can claim besides isolation levels, and their names in workload files.
-const PROMISES: [(Condition, &str); 9] = [
+const PROMISES: [(Condition, &str); 10] = [
     (Condition::Linearizable, "linearizable"),
     (Condition::Regular, "regular"),
     (Condition::WeaklyRegular, "weakly-regular"),
     (Condition::Sequential, "sequential"),
     (Condition::Eventual, "eventual"),
     (Condition::Durable, "durable"),
+    (Condition::ExactlyOnce, "exactly-once"),
     (Condition::AtLeastOnce, "at-least-once"),
     (Condition::WrittenValues, "nothing"),
     (Condition::Correct, "correct"),

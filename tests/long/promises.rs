@@ -306,6 +306,7 @@ fn next_above(promised: Condition) -> Option<Consistency> {
         Condition::WeaklyRegular => Some(Consistency::Regular),
         Condition::Regular => Some(Consistency::Linearizable),
         Condition::AtLeastOnce
+        | Condition::ExactlyOnce
         | Condition::Durable
         | Condition::Correct
         | Condition::Isolated(_) => panic!("only other objects have this guarantee"),

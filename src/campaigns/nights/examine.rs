@@ -26,7 +26,7 @@ use super::Campaign;
 use super::saved::{Failure, Saved, without_bug};
 use super::signature::{Signature, former_faults, state_faults_among};
 use crate::shrink::{Unshrinkable, shrink_within};
-use crate::torture::real::{QUICK, Repeats, saved_as};
+use crate::torture::real::{Repeats, saved_as};
 use crate::torture::{Row, evidence, evidence_of, failures_with, reproduction};
 
 /// The most simulated failures with the same anomaly that are repeated. That many only are if none can be reproduced, or if
@@ -365,18 +365,7 @@ fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -
     let is_shrunk = is_first && campaign.has_whole(&shrunk);
     let smallest = if is_shrunk { shrunk } else { whole };
     let failure = Failure { workload: read_workload(&smallest)?, seed, evidence };
-    // Shrinking has seen its result fail, so it only gives way to a workload with fewer faults.
-    let is_smaller = |quick: &Workload| {
-        let size = |own: &Workload| {
-            (own.nemesis.len(), if is_shrunk { 0 } else { own.clients.time_limit })
-        };
-        size(quick) < size(&failure.workload)
-    };
-    let quick = read_workload(&run.join(QUICK)).ok().filter(|quick| is_first && is_smaller(quick));
     let mut observed = Observed::new(base, (seed, 0), (row, anomaly), failure);
-    if let Some((saved, quick)) = observed.saved.as_mut().zip(quick) {
-        saved.set_quick(&quick);
-    }
     if let Some((saved, repeats)) =
         observed.saved.as_mut().zip(Repeats::read(&run).filter(|_| is_shrunk))
     {

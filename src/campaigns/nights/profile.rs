@@ -241,6 +241,7 @@ pub(super) fn conditions() -> impl Iterator<Item = Condition> {
         C::Eventual,
         C::StrongEventual,
         C::AtLeastOnce,
+        C::ExactlyOnce,
         C::Durable,
         C::Correct,
         C::Sequential,

@@ -190,7 +190,7 @@ impl RegressionTest {
         let has_repeats = finding.repeats.is_some_and(|repeats| {
             repeats.runs >= REAL_RUNS_MIN || repeats.failures < repeats.runs
         });
-        // The share of a campaign's runs says nothing about a workload that only has the faults of the failure.
+        // The share of a campaign's runs says nothing about a few runs of this one workload.
         if !has_repeats
             && (self.workload.is_experiment() || self.is_quick && self.workload.is_real())
         {
@@ -226,6 +226,10 @@ impl RegressionTest {
 
     /// How sure it is after so many runs have passed, as a clause.
     pub fn confidence(&self, passed: u64) -> String {
+        if self.is_quick && self.workload.is_real() && self.rate().is_none() {
+            return "the unchanged bug may not have shown: how often it does was not measured"
+                .to_owned();
+        }
         let rate = self.rate().unwrap_or(ASSUMED_RATE);
         // Runs with other faults have no known rate.
         let counted = passed.min(self.runs_needed() - self.varied_runs());
@@ -489,10 +493,7 @@ impl Regressions {
             Some(Observed { signature, failures, .. }) => {
                 failures.clear();
                 let text = match own {
-                    // A quick test may have fewer kinds of faults than the name of its finding.
-                    Some(own)
-                        if own.explains(signature) || test.is_quick && signature.explains(own) =>
-                    {
+                    Some(own) if own.explains(signature) => {
                         *signature = own.clone();
                         format!("{} in run {done}", own.anomaly)
                     }

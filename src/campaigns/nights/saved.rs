@@ -51,9 +51,9 @@ pub struct Record {
     /// How often its own workload has shown it again, which only real nodes leave open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats: Option<Repeats>,
-    /// A shorter workload with only the faults around the failure; empty if its own is no longer.
+    /// A shorter workload that some files have. It was never seen to fail, so no test runs it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(super) quick: String,
+    quick: String,
     /// The clients, network and faults of the campaign, with which the bug is searched for again.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub(super) search: Table,
@@ -111,10 +111,6 @@ impl Saved {
 
     pub(super) fn set_repeats(&mut self, repeats: Repeats) {
         (self.finding.version, self.finding.repeats) = (VERSION, Some(repeats));
-    }
-
-    pub(super) fn set_quick(&mut self, workload: &Workload) {
-        (self.finding.version, self.finding.quick) = (VERSION, workload_file::text(workload, None));
     }
 
     pub fn id(&self) -> String {

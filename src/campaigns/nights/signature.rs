@@ -7,7 +7,7 @@ use quorate_harness::nemesis::FaultKind;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::escape::file_name;
 use quorate_platform::process::Crash;
-use quorate_run::judge::{DEFECTS, NODE_FAILURE};
+use quorate_run::judge::{DEFECTS, NODE_FAILURE, cause_in};
 use quorate_stored::identifier;
 use quorate_workload::{FaultSource, POWER_FAILURE, Workload};
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,9 @@ use crate::log_words::{all_words, dates, words_and_dates};
 
 /// The number of words of an error message that identify it.
 const WORDS_MAX: usize = 6;
+/// What a shell prints after the last line of a program that a signal has ended.
+const OF_SHELL: [&str; 6] =
+    ["aborted", "killed", "terminated", "segmentation fault", "bus error", "illegal instruction"];
 /// Enough for each weekday in each month, in both halves of a day and with two names of a zone.
 const DATES_MAX: usize = 7 * 12 * 2 * 2;
 
@@ -29,7 +32,7 @@ pub struct Signature {
     /// The faults that change the state of a node, and without which it was not seen.
     #[serde(default)]
     pub(crate) needs: BTreeSet<String>,
-    /// The error with which a node failed, or the mutant that a simulated cluster runs.
+    /// The error with which a node failed, the cause that the run has named, or the mutant that a simulated cluster runs.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) detail: String,
 }
@@ -46,6 +49,7 @@ impl Signature {
         let detail = match reproduction.config.mutant {
             _ if anomaly == NODE_FAILURE => Crash::in_error(evidence)
                 .map_or_else(|| error_words(evidence), |it| crash_words(&it)),
+            _ if let Some(cause) = cause_in(evidence) => cause.to_owned(),
             Some(mutant) => mutant.name().to_owned(),
             // Two objects of a store may have the same anomaly by different bugs.
             None if reproduction.stated_promise().is_some()
@@ -213,7 +217,15 @@ fn telling_line(error: &str) -> &str {
     let (first, log) = error.split_once('\n').unwrap_or((error, ""));
     let problem =
         first.split(';').next().unwrap_or_default().splitn(3, ' ').last().unwrap_or_default();
-    log.lines().last().filter(|_| problem.starts_with("exited")).unwrap_or(problem)
+    let is_of_program = |line: &&str| {
+        let words = all_words(line).join(" ");
+        !words.is_empty() && !OF_SHELL.contains(&words.trim_end_matches(" core dumped"))
+    };
+    log.lines()
+        .rfind(is_of_program)
+        .or(log.lines().last())
+        .filter(|_| problem.starts_with("exited"))
+        .unwrap_or(problem)
 }
 
 pub(crate) fn words(line: &str) -> String {
@@ -299,6 +311,9 @@ pub(super) mod tests {
             ))
         };
         assert_eq!(exited("n1", "KeyError: 'a b'"), "keyerror");
+        for after in ["Aborted", "Aborted (core dumped)", "+-----", "#\n  Killed"] {
+            assert_eq!(exited("n1", &format!("double free\n  {after}")), "double-free");
+        }
         assert_eq!(exited("n2", "12:01 [n2] KeyError: 7"), "keyerror");
         assert_eq!(
             exited("n2", "IndexError: list index out of range"),

@@ -98,7 +98,7 @@ pub(in crate::cli) struct TargetArgs {
     /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, for
     /// --kubernetes also delete-pod; or none; or all, with exceptions as in all,-clock-skew.
     /// `quorate systems NAME` lists further ones for --system. Without a workload file, the default is partition,crash
-    /// for `run --system` and partition for --maelstrom.
+    /// in turns for `run --system`, and partition for --maelstrom.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
     /// CSV file of round-trip times between nodes or zones, or one time, as for `quorate compare`. With --system, the real links are

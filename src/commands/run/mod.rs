@@ -8,6 +8,7 @@ use std::sync::mpsc::channel;
 
 use anyhow::{Context as _, Error, Result};
 use quorate_checker::{Budget, Verdict};
+use quorate_harness::nemesis::WaitFor;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::warnings::warn;
@@ -104,6 +105,9 @@ impl SingleRun {
             self.time_limit.filter(|_| self.is_simulated() && self.duration.is_none())
         {
             workload.clients.time_limit = workload.clients.time_limit.max(limit);
+        }
+        if request.file.is_none() && request.faults.nemesis.is_none() {
+            let_faults_take_turns(workload);
         }
         if test.stated.as_ref().is_some_and(|required| required.durability) {
             workload.require_durability();
@@ -212,4 +216,15 @@ fn prepare_machine(
     }
     crate::prepare::reach::announce_own(workload, &args.hosts);
     Ok(())
+}
+
+/// Lets each usual fault of servers that Quorate starts begin soon after the cluster serves again. Side by side, most
+/// partitions would fall on nodes that are down, and most operations would succeed between the faults.
+fn let_faults_take_turns(workload: &mut Workload) {
+    if matches!(workload.target, Target::Installed(_)) && workload.nemesis.len() > 1 {
+        for fault in &mut workload.nemesis {
+            fault.directions.wait_for = Some(WaitFor::Service);
+            fault.interval /= 4;
+        }
+    }
 }

@@ -6,6 +6,7 @@ use quorate_checker::Datum;
 use quorate_harness::client::{Action, Corrupt, KnownError, Operation, Response, StoredValue};
 use quorate_harness::object::{Call, Returns, register_value};
 use quorate_harness::protocol::Object;
+use quorate_harness::support::text::without_middle;
 use quorate_harness::support::warnings::warn;
 use serde_json::Value as Json;
 
@@ -129,15 +130,26 @@ impl Message {
         self.returns().response(object, operation, result)
     }
 
-    /// The response to a result in the wrong form. The operation may have taken effect.
-    pub(crate) fn malformed(&self, text: &str) -> Response {
+    /// The response to an answer in which no result can be found. The operation may have taken effect.
+    pub fn malformed(&self, text: &str) -> Response {
         static MALFORMED: KnownError =
-            KnownError::info("", KnownError::MALFORMED, "the result has the wrong form");
-        Response::error(MALFORMED.with_text(&format!(
-            "{text} (expected as the result of `{}`: {})",
-            self.name,
-            self.returns().form()
-        )))
+            KnownError::info("", KnownError::MALFORMED, "the answer has no result");
+        self.unexpected(&MALFORMED, text)
+    }
+
+    /// The response to a result in the wrong form.
+    pub fn wrong_form(&self, text: &str) -> Response {
+        self.unexpected(&KnownError::WRONG_FORM, text)
+    }
+
+    fn unexpected(&self, error: &'static KnownError, text: &str) -> Response {
+        /// The expected form must fit into the text of the error, too.
+        const QUOTED_MAX: usize = 110;
+        let (name, form) = (self.name, self.returns().form());
+        let text = without_middle(text, QUOTED_MAX);
+        Response::error(
+            error.with_text(&format!("{text} (expected as the result of `{name}`: {form})")),
+        )
     }
 }
 

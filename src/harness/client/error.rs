@@ -22,6 +22,9 @@ impl KnownError {
     /// that is held.
     pub const REJECTED: Self = Self::fail("", "rejected", "its precondition did not hold");
 
+    /// An answer claims success, but has a result that its operation cannot have.
+    pub const WRONG_FORM: Self = Self::info("", "wrong-form", "the result has the wrong form");
+
     /// The name of the error of a node that failed while it handled a request.
     pub const INTERNAL: &str = "internal-server-error";
 

@@ -171,10 +171,14 @@ impl Returns {
             (Self::Value, _) => Response::read(register_value(result)),
             (Self::Set, _) => {
                 let elements = elements(result)?;
-                let bit = |element: &StoredValue| {
+                let bit = |element: &StoredValue| -> Option<Value> {
                     element.integer().filter(|it| (0..=SET_SIZE).contains(it)).map(|it| 1 << it)
                 };
-                match elements.iter().try_fold(0, |bits, element| Some(bits | bit(element)?)) {
+                // Bits cannot show an element twice.
+                let add = |bits: Value, element| {
+                    bit(element).filter(|bit| bits & bit == 0).map(|bit| bits | bit)
+                };
+                match elements.iter().try_fold(0, add) {
                     Some(bits) => Response::Value(Some(bits)),
                     None => Response::elements(elements, None),
                 }

@@ -18,7 +18,7 @@ const CONTENDED: Requirement = Requirement::Somewhere(
     "no client tried to acquire a lock while another one held it",
 );
 // The models ignore failed operations, so a lock that is never granted or released again would pass.
-const GRANTED: Requirement = Requirement::Nowhere(
+const GRANTED: Requirement = Requirement::NowhereInStore(
     rejects_while_free,
     "an acquire was rejected although no client held the lock",
 );
@@ -54,7 +54,6 @@ pub(super) const FENCED_MUTEX: ObjectKind = ObjectKind {
     // A stale read only makes the compare-and-set fail.
     relies_on: Some(Condition::Sequential),
     because: Some("compare-and-set is atomic"),
-    requirements: &[RELEASED, HANDED_OVER, CONTENDED],
     ..MUTEX
 };
 
@@ -77,7 +76,7 @@ pub(super) const LEASE: ObjectKind = ObjectKind {
         ),
         Requirement::Somewhere(has_late_write, "no client wrote with an expired lease"),
     ],
-    words: Words::BASE,
+    words: Words { holds: Some("only tokens were judged: they are in order"), ..Words::BASE },
     ..MUTEX
 };
 

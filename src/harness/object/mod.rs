@@ -123,6 +123,8 @@ pub struct Words {
     noun: Option<&'static str>,
     /// The operation whose overlap with a read is reported.
     pub change: Option<&'static str>,
+    /// The headline of a pass, if the name of the guarantee would claim more than was judged.
+    pub holds: Option<&'static str>,
     /// What a valid history shows.
     pub valid: Option<&'static str>,
     /// What an invalid one shows, given a text such as `2 of 5 queues`.
@@ -133,7 +135,7 @@ pub struct Words {
 
 impl Words {
     const BASE: Self =
-        Self { noun: None, change: None, valid: None, invalid: None, undecided: None };
+        Self { noun: None, change: None, holds: None, valid: None, invalid: None, undecided: None };
 }
 
 impl ObjectKind {

@@ -15,11 +15,14 @@ pub(super) enum Requirement {
     Somewhere(Happened, &'static str),
     /// It happened to none.
     Nowhere(Happened, &'static str),
+    /// The same, unless clients build the objects from registers, whose reads may be stale.
+    NowhereInStore(Happened, &'static str),
 }
 
 impl ObjectKind {
-    /// A gap for each requirement that these operations do not meet.
-    pub fn unmet(&self, operations: &[ObjectOp<'_>]) -> Vec<Gap> {
+    /// A gap for each requirement that these operations do not meet. `are_built` says whether clients build the
+    /// objects from registers.
+    pub fn unmet(&self, operations: &[ObjectOp<'_>], are_built: bool) -> Vec<Gap> {
         let mut by_key: BTreeMap<i64, Vec<ObjectOp<'_>>> = BTreeMap::new();
         for op in operations.iter().filter(|_| self.has_requirements()) {
             by_key.entry(op.key / self.group_size).or_default().push(*op);
@@ -28,6 +31,7 @@ impl ObjectKind {
         let unmet = self.requirements.iter().filter_map(|requirement| match requirement {
             Requirement::Somewhere(what, why) => (!happened(what)).then_some(why),
             Requirement::Nowhere(what, why) => happened(what).then_some(why),
+            Requirement::NowhereInStore(what, why) => (!are_built && happened(what)).then_some(why),
         });
         unmet.map(|why| Gap::Untested((*why).to_owned())).collect()
     }

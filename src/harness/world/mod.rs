@@ -48,6 +48,11 @@ pub trait World {
         false
     }
 
+    /// Whether the command that begins a fault of the user, or the one that ends it, has yet to succeed.
+    fn is_under_way(&self, _fault: &str, _is_end: bool) -> bool {
+        false
+    }
+
     /// The calls of [`apply`](Self::apply), counted from 0, that injected a fault which was not seen to take effect.
     fn unconfirmed(&self) -> Vec<usize> {
         Vec::new()

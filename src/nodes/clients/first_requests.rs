@@ -233,6 +233,16 @@ impl Requests {
         if response.is_error(&MISTAKE) {
             return Err(described(&response));
         }
+        // So early, a result in the wrong form points to the client program.
+        let is_malformed =
+            matches!(&response, Response::Error(error) if error.name() == KnownError::MALFORMED);
+        if self.cluster.spec().clients.program.is_some()
+            && (is_malformed || response.is_error(&KnownError::WRONG_FORM))
+        {
+            let (call, text) =
+                (self.name_of(operation.action), response.error_text().unwrap_or_default());
+            return Err(format!("the client program answered {call} with {text}"));
+        }
         // So early, a value that is no integer points to a wrong template or program.
         Ok(response.corrupt_value().map(Response::malformed).unwrap_or(response))
     }

@@ -361,31 +361,30 @@ fn meaning(
     response: &Json,
     result: Option<&Json>,
 ) -> Result<Response, String> {
-    let error = response["error"].as_str().unwrap_or("no field `error`");
+    // A serialiser may write every field of a struct, also those without a value.
+    let has_error = !response["error"].is_null() && response["error"] != "";
+    let error = &match &response["error"] {
+        Json::String(text) if has_error => text.clone(),
+        other if has_error => other.to_string(),
+        _ => "no field `error`".to_owned(),
+    };
     Ok(match (response["type"].as_str(), operation.action) {
         (Some("ok"), _) if message.call.is_none() && result.is_none() => Response::Written,
         (Some("ok"), _) => {
-            let result = result.or((message.returns() == Returns::Nothing).then_some(&Json::Null));
-            result.and_then(|result| message.response(spec, operation, result)).ok_or_else(
-                || {
-                    format!(
-                        "answered `{}` with {response}; expected a field `value` with {}",
-                        message.name,
-                        message.returns().form()
-                    )
-                },
-            )?
+            let text = || spec.secrets.mask().text(&response.to_string());
+            match result.or((message.returns() == Returns::Nothing).then_some(&Json::Null)) {
+                Some(result) => (message.response(spec, operation, result))
+                    .unwrap_or_else(|| message.wrong_form(&text())),
+                // That is no claim of the store: a serialiser may leave out an empty field.
+                None => message.malformed(&format!("{}, without a field `value`", text())),
+            }
         }
-        (Some("fail"), _) if message.may_be_rejected() && response.get("error").is_none() => {
-            Response::REJECTED
-        }
-        (Some("fail"), Action::Cas { .. }) if response.get("found").is_some() => {
-            Response::differs(register_value(&response["found"]))
-        }
-        (Some("fail"), Action::Cas { .. }) if response.get("error").is_none() => {
-            Response::error(&DIFFERS)
-        }
-        (Some("fail"), Action::Delete) if response.get("error").is_none() => Response::REJECTED,
+        (Some("fail"), _) if message.may_be_rejected() && !has_error => Response::REJECTED,
+        (Some("fail"), Action::Cas { .. }) if !has_error => match response.get("found") {
+            Some(found) => Response::differs(register_value(found)),
+            None => Response::error(&DIFFERS),
+        },
+        (Some("fail"), Action::Delete) if !has_error => Response::REJECTED,
         (Some("fail"), _) => Response::error(FAILED.with_text(&spec.secrets.mask().text(error))),
         (Some("refused"), _) => Response::Refused,
         (Some("info"), _) => Response::Error(spec.meaning(&KnownError::UNKNOWN, error)),

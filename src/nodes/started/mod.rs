@@ -535,6 +535,10 @@ impl Hosts for Installed {
             || self.nodes.iter().any(|node| node.lifecycle.is_awaited())
     }
 
+    fn is_under_way(&self, fault: &str, is_end: bool) -> bool {
+        self.own_faults.iter().any(|own| own.is_under_way(fault, is_end))
+    }
+
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
         if self.prepare_start(id)? {
             return Ok(true);

@@ -28,6 +28,9 @@ pub(super) struct InForce {
     node: NodeId,
     step: Step,
     has_taken_effect: Flag,
+    /// When the nemesis has begun it, and how long its command `start` took.
+    begun: Instant,
+    delay: Duration,
     /// When the nemesis has ended it.
     over_since: Option<Instant>,
 }
@@ -43,6 +46,11 @@ enum Step {
 impl InForce {
     pub(super) fn is_ending(&self) -> bool {
         self.over_since.is_some()
+    }
+
+    pub(super) fn is_under_way(&self, name: &str, is_end: bool) -> bool {
+        self.kind.name == name
+            && (matches!(self.step, Step::Starting(_)) || is_end && self.is_ending())
     }
 }
 
@@ -75,7 +83,11 @@ impl Installed {
                     .own_faults
                     .iter_mut()
                     .filter(|fault| fault.kind == kind && nodes.contains(&fault.node));
-                return Ok(each(ended, |fault| fault.over_since.replace(Instant::now()).is_none()));
+                return Ok(each(ended, |fault| {
+                    let was_on = fault.over_since.is_none();
+                    fault.over_since.get_or_insert_with(Instant::now);
+                    was_on
+                }));
             }
         };
         let Some(place) = self.services.iter().position(|service| service.member.name == name)
@@ -106,7 +118,16 @@ impl Installed {
         self.lifecycle(node).may_exit |= kind.restarts();
         let (step, has_taken_effect) =
             (Step::Starting(self.run_own(kind, node, "start")), self.confirmations.expect_flag());
-        self.own_faults.push(InForce { kind, node, step, has_taken_effect, over_since: None });
+        let (begun, delay) = (Instant::now(), Duration::ZERO);
+        self.own_faults.push(InForce {
+            kind,
+            node,
+            step,
+            has_taken_effect,
+            begun,
+            delay,
+            over_since: None,
+        });
         true
     }
 
@@ -136,7 +157,9 @@ impl Installed {
 
     /// Returns whether the fault is still in force.
     fn advance_own(&mut self, fault: &mut InForce) -> Result<bool, LiveError> {
-        let InForce { kind, node, over_since, .. } = *fault;
+        let InForce { kind, node, .. } = *fault;
+        // Its duration counts from when it took effect.
+        let over_since = fault.over_since.map(|since| since + fault.delay);
         match &fault.step {
             Step::Starting(command) => {
                 match result_of(command) {
@@ -147,9 +170,11 @@ impl Installed {
                     }
                 }
                 // Even a command that has failed may have done a part of its work, so `end` follows it.
-                fault.step = Step::Waiting(Instant::now());
+                (fault.step, fault.delay) = (Step::Waiting(Instant::now()), fault.begun.elapsed());
             }
-            Step::Waiting(until) if over_since.is_some() && Instant::now() >= *until => {
+            Step::Waiting(until)
+                if over_since.is_some_and(|since| Instant::now() >= since.max(*until)) =>
+            {
                 if kind.restarts() {
                     self.kill(node, false);
                 }

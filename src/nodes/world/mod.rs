@@ -308,6 +308,10 @@ impl World for Live {
         self.hosts.is_applying()
     }
 
+    fn is_under_way(&self, fault: &str, is_end: bool) -> bool {
+        self.hosts.is_under_way(fault, is_end)
+    }
+
     fn failovers(&self) -> Option<quorate_harness::world::Failovers> {
         self.hosts.failovers()
     }

@@ -17,6 +17,7 @@ const WIDTH_MAX: usize = 78;
 
 /// Everything the headline depends on.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct Case<'a> {
     pub(super) object: Object,
     pub(super) expect: Expectation,
@@ -52,6 +53,10 @@ pub(super) struct Case<'a> {
     pub(super) unavailable: &'a str,
     /// How the headline of an unexpected bug begins.
     pub(super) accusation: &'a str,
+    /// What a pass has shown, if that is not what its guarantee is called.
+    pub(super) holds: Option<&'a str>,
+    /// Whether the run has found a bug that is none of the anomalies which a workload can expect.
+    pub(super) has_other_bug: bool,
 }
 
 impl Case<'_> {
@@ -224,7 +229,7 @@ impl Case<'_> {
     fn of_guarantee(&self, pass: Pass) -> Headline {
         let condition =
             if self.object == Object::Queue { self.strongest() } else { self.condition };
-        let mut holds = capitalised(condition.adjective());
+        let mut holds = capitalised(self.holds.unwrap_or(condition.adjective()));
         if condition == Condition::Sequential {
             holds += " on each key";
         }
@@ -318,6 +323,7 @@ impl Case<'_> {
             _ => u8::MAX,
         };
         is_forbidden
+            && !self.has_other_bug
             && self.expect.is_shown(self.anomalies, self.symptoms)
             && self.anomalies.iter().all(|anomaly| severity(anomaly.class) <= expected)
     }
@@ -402,6 +408,8 @@ mod tests {
             is_without_faults: false,
             unavailable: "",
             accusation: "BUG",
+            holds: None,
+            has_other_bug: false,
         }
     }
 

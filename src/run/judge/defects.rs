@@ -1,19 +1,21 @@
 //! What a real store has done wrong, although the checker of its history may accept that.
 
 use quorate_checker::{Explanation, Gap};
+use quorate_harness::client::KnownError;
 use quorate_harness::support::escape;
 use quorate_harness::support::text::without_middle;
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::{counted, list, sentence};
 use quorate_workload::Workload;
+use sha2::{Digest as _, Sha256};
 
-use super::{corruption, quorums};
-use crate::evidence::{ForbiddenLine, Hang, LastingOutage, RuleAnswer};
+use super::{beyond_rule, corruption, quorums};
+use crate::evidence::{ForbiddenLine, Hang, LastingOutage, RuleAnswer, WrongForm};
 use crate::runner::Run;
 use crate::siblings::{Mistake, Verdict};
 
 /// The names of the findings.
-pub const DEFECTS: [&str; 11] = [
+pub const DEFECTS: [&str; 16] = [
     corruption::DIVERGED,
     corruption::STUCK,
     corruption::REPORTED,
@@ -25,7 +27,13 @@ pub const DEFECTS: [&str; 11] = [
     HANG,
     OWN_RULE,
     FORBIDDEN_LOG,
+    WRONG_FORM,
+    beyond_rule::DELIVERED_TWICE,
+    beyond_rule::OUT_OF_ORDER,
+    beyond_rule::LOST_TRANSFER,
+    beyond_rule::EXTRA_INCREMENT,
 ];
+const WRONG_FORM: &str = KnownError::WRONG_FORM.name;
 const OWN_RULE: &str = "own-rule";
 pub(super) const FORBIDDEN_LOG: &str = "forbidden-log";
 const MISSING_SIBLING: &str = "missing-sibling";
@@ -37,6 +45,10 @@ pub const UNAVAILABLE: &str = "unavailable";
 
 /// The most letters of a line that a headline quotes. The context has all of them.
 const QUOTE_MAX: usize = 120;
+/// The last sentence of a story begins like this if its finding can have several causes.
+const CAUSE: &str = "The cause is named ";
+/// The most letters of the name of a cause, without its hash.
+const CAUSE_MAX: usize = 60;
 
 #[derive(Debug, Clone)]
 pub struct Defect {
@@ -52,6 +64,39 @@ impl Defect {
             Explanation { title: format!("{finding}: {clause}"), story, timeline: String::new() };
         Self { finding, clause, explanation }
     }
+
+    /// Names its cause after these texts, so that accepting this finding accepts no other.
+    fn caused_by(mut self, texts: &[&str]) -> Self {
+        let words = texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
+        let whole =
+            words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-").to_lowercase();
+        let mut name: String = whole.chars().filter(char::is_ascii).take(CAUSE_MAX).collect();
+        if name != whole || name.is_empty() {
+            name += &format!("-{}", hex::encode(&Sha256::digest(texts.join("\n"))[..4]));
+        }
+        self.explanation.story.push(format!("{CAUSE}`{}`.", name.trim_start_matches('-')));
+        self
+    }
+
+    /// Whether no expected anomaly can be another view of it.
+    pub(super) fn is_apart(&self) -> bool {
+        [OWN_RULE, FORBIDDEN_LOG, WRONG_FORM].contains(&self.finding)
+    }
+
+    /// Why the history alone cannot show that the store is correct. A later check sees nothing else.
+    pub(super) fn gap(&self) -> Gap {
+        let clause = &self.clause;
+        Gap::Untested(format!(
+            "the run found that {clause}, which a check of the values does not see"
+        ))
+    }
+}
+
+/// The name of the cause in the text of a finding.
+pub fn cause_in(evidence: &str) -> Option<&str> {
+    evidence
+        .lines()
+        .find_map(|line| line.strip_prefix(CAUSE)?.strip_prefix('`')?.strip_suffix("`."))
 }
 
 /// At most one of each finding.
@@ -63,6 +108,7 @@ pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Defect> {
     all.extend(quorums::too_few_replicas(workload, run));
     all.extend(of_siblings(workload, run).or_else(|| quorums::disagreeing_reads(workload, run)));
     all.extend(run.evidence.hang.clone().map(|hang| of_hang(workload, hang)));
+    all.extend(run.evidence.wrong_form.as_ref().map(|first| of_wrong_form(workload, first)));
     all.extend(of_rule(run));
     all.extend(of_forbidden_lines(&run.evidence.forbidden_lines));
     all.extend(of_outage(workload, run));
@@ -72,9 +118,7 @@ pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Defect> {
 /// Why the history alone cannot show that the store is correct. A later check sees nothing else.
 pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
     Some(Gap::Untested(match (found(workload, run).first(), &run.evidence.siblings) {
-        (Some(found), _) => {
-            format!("the run found that {}, which a check of the values does not see", found.clause)
-        }
+        (Some(found), _) => return Some(found.gap()),
         (None, Some(Verdict::Unsettled)) => {
             "the nodes still returned different siblings at the end".to_owned()
         }
@@ -108,8 +152,22 @@ fn unjudged(workload: &Workload, run: &Run) -> Option<String> {
     }
 }
 
+fn of_wrong_form(workload: &Workload, first: &WrongForm) -> Defect {
+    let WrongForm { node, operation, at, text, count } = first;
+    let (node, function) = (&workload.node_names[usize::from(*node)], operation.action.name());
+    let story = format!(
+        "At {:.3}s, {node} answered `{function}` on key {} with {}.",
+        *at as f64 / 1e9,
+        operation.key,
+        escape::line(text)
+    );
+    let clause = format!("{} had a result in the wrong form", counted(*count, "successful answer"));
+    let object = workload.clients.registers.object.name();
+    Defect::new(WRONG_FORM, clause, vec![story]).caused_by(&[object, function])
+}
+
 fn of_rule(run: &Run) -> Option<Defect> {
-    let Some(RuleAnswer::Invalid(reason, cited)) = &run.evidence.rule else {
+    let Some(RuleAnswer::Invalid { reason, cited, name }) = &run.evidence.rule else {
         return None;
     };
     let clause = if reason.is_empty() {
@@ -124,7 +182,9 @@ fn of_rule(run: &Run) -> Option<Defect> {
     };
     let mut defect = Defect::new(OWN_RULE, clause, vec![story.to_owned()]);
     defect.explanation.timeline.clone_from(cited);
-    Some(defect)
+    // The numbers in a reason differ from run to run.
+    let cause = name.clone().unwrap_or_else(|| reason.replace(|c: char| c.is_ascii_digit(), ""));
+    Some(if cause.is_empty() { defect } else { defect.caused_by(&[&cause]) })
 }
 
 fn of_forbidden_lines(all: &[ForbiddenLine]) -> Option<Defect> {
@@ -146,7 +206,7 @@ fn of_forbidden_lines(all: &[ForbiddenLine]) -> Option<Defect> {
             .concat()
     };
     defect.explanation.timeline = all.iter().map(context).collect::<Vec<_>>().join("\n");
-    Some(defect)
+    Some(defect.caused_by(&all.iter().map(|line| line.pattern.as_str()).collect::<Vec<_>>()))
 }
 
 fn of_siblings(workload: &Workload, run: &Run) -> Option<Defect> {

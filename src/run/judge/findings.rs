@@ -181,9 +181,14 @@ impl Findings<'_> {
             workload.max_downtime.and_then(|limit| downtime::excess(&self.end.costs, limit));
         let (within, End { ending, unreturned, .. }) = (self.in_data_centres, self.end);
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
-        // If clients saw a violation, that says more.
-        let defect =
-            self.end.defects.first().filter(|_| !matches!(guarantee, Guarantee::Violated(_)));
+        // If clients saw a violation, that says more, unless the workload expects it.
+        let other_bug =
+            self.end.defects.iter().find(|found| found.is_apart() && self.expect.is_found());
+        let defect = other_bug.or(self
+            .end
+            .defects
+            .first()
+            .filter(|_| !matches!(guarantee, Guarantee::Violated(_))));
         let guarantee = defect.map_or(guarantee, |found| Guarantee::Violated(found.clause.clone()));
         let (test, gaps) = (workload.durability(), self.gaps(workload, promise.condition));
         let may_hide_violation = |gap: &&Gap| {
@@ -210,6 +215,8 @@ impl Findings<'_> {
             is_without_faults: is_without_faults(workload),
             unavailable: unavailable.as_deref().or(excess.as_deref()).unwrap_or_default(),
             accusation: &Headline::accusation(std::slice::from_ref(workload)),
+            holds: super::beyond_rule::holds(workload),
+            has_other_bug: other_bug.is_some(),
         };
         let data_centres = workload.config.data_centres.len();
         let headline = match defect {

@@ -7,6 +7,7 @@ use quorate_harness::generator::Mix;
 use quorate_harness::nemesis::{Cue, FaultKind, FaultSchedule, OwnEffect, Part};
 use quorate_harness::object::ObjectOp;
 use quorate_harness::program::Interface;
+use quorate_harness::protocol::Object;
 use quorate_harness::support::escape;
 use quorate_harness::support::time::{Nanos, show_duration};
 use quorate_harness::support::wording::counted;
@@ -24,6 +25,7 @@ const OPERATIONS_LEAST: u64 = 10;
 pub(super) fn suspicious(workload: &Workload, run: &Run) -> Vec<Gap> {
     let mut gaps = super::gaps_beyond_values(workload, run);
     gaps.extend(malformed_reads(workload, run));
+    gaps.extend(run.evidence.unread_log.clone().map(Gap::Untested));
     // Writes may need a node that is right to stay down.
     if run.evidence.refusing.is_empty() {
         gaps.extend(refused_writes(workload, run));
@@ -34,8 +36,14 @@ pub(super) fn suspicious(workload: &Workload, run: &Run) -> Vec<Gap> {
 
 fn malformed_reads(workload: &Workload, run: &Run) -> Option<Gap> {
     let count @ 1.. = run.seen.malformed else { return None };
-    let is_http = workload.client_program().is_none() && !workload.target.is_existing();
-    let status = if is_http { "status 200" } else { "a value" };
+    if workload.client_program().is_some() || workload.clients.registers.object != Object::Register
+    {
+        return Some(Gap::Untested(format!(
+            "{} had no result",
+            counted(count, "successful answer")
+        )));
+    }
+    let status = if workload.target.is_existing() { "a value" } else { "status 200" };
     Some(Gap::Untested(format!("{status} without a decimal integer in {count} responses to reads")))
 }
 
@@ -131,7 +139,8 @@ impl Witnesses<'_> {
             return gaps;
         }
         gaps.extend(self.of_programs());
-        gaps.extend(self.workload.clients.registers.object.kind().unmet(self.operations));
+        let kind = self.workload.clients.registers.object.kind();
+        gaps.extend(kind.unmet(self.operations, self.workload.builds_locks()));
         gaps.extend(self.of_faults());
         gaps.extend(self.of_upgrade());
         gaps.extend(self.of_failovers());

@@ -1,5 +1,6 @@
 //! Judges a run against the guarantee of its configuration: the headline and the evidence behind it.
 
+mod beyond_rule;
 mod beyond_values;
 mod certificate;
 mod checked_files;
@@ -48,6 +49,7 @@ use serde::{Deserialize, Serialize};
 
 use self::totals::{Keys, Totals};
 use crate::runner::{FinalReads, Recovery, Run};
+use beyond_rule::Unkept;
 use beyond_values::{BeyondValues, gaps_beyond_values};
 use defects::Defect;
 use durability::Unreturned;
@@ -61,7 +63,7 @@ pub use certificate::{KeyCounts, of_certificate};
 pub use checked_files::{CheckedFiles, assess_recorded, has_open_end};
 pub use corruption::{DIVERGED, REPORTED, STUCK};
 pub use data_centres::InDataCentre;
-pub use defects::{DEFECTS, UNAVAILABLE};
+pub use defects::{DEFECTS, UNAVAILABLE, cause_in};
 pub use downtime::{FaultCost, Outage};
 pub use durability::DurabilityResult;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
@@ -371,7 +373,7 @@ impl Prechecked {
         let (in_data_centres, within) = data_centres::in_data_centres(workload, &run, budget);
         gaps.extend(within.into_iter().filter(|_| workload.expect.is_of_guarantee()));
         let ending = Ending::of(workload, &run, operations);
-        let end = End {
+        let mut end = End {
             behind: ending.gap(workload, &run),
             unreturned: Unreturned::of(object, &run, operations),
             suspicious: gaps::suspicious(workload, &run),
@@ -380,6 +382,17 @@ impl Prechecked {
             costs: downtime::costs(&run, &ending),
             ending,
         };
+        match beyond_rule::check(workload, &run, operations, budget) {
+            Ok(()) => {}
+            Err(Unkept::Violated(defect)) => {
+                gaps.push(defect.gap());
+                end.defects.push(defect);
+            }
+            Err(Unkept::Undecided(why)) => {
+                gaps.push(Gap::Untested(why.clone()));
+                end.suspicious.push(Gap::Untested(why));
+            }
+        }
         let final_values = if is_explained {
             FinalValues::of(workload, &run, operations)
         } else {

@@ -30,8 +30,8 @@ struct Elements {
     returned: BTreeSet<Value>,
     /// The values that a register may end with, each with the time of its acknowledgement, if it has one.
     last_writes: Vec<(Value, Option<Nanos>)>,
-    /// The number of dequeues of unknown outcome, each of which may have taken an element.
-    unanswered: usize,
+    /// Whether a dequeue has reached a node and did not succeed. It may have taken an element, which comes again later.
+    may_redeliver: bool,
     /// The largest value that was sent; for a counter, the sum of the sizes of all amounts.
     largest: Value,
     /// What `largest` was before the first probe. A result above it shows a probe.
@@ -62,7 +62,7 @@ impl Awaited {
         let waits = match object {
             Object::Queue | Object::Log => true,
             Object::Counter | Object::Set => clients.final_reads,
-            Object::List | Object::RwRegister => {
+            Object::List | Object::RwRegister | Object::LongFork => {
                 clients.final_reads && workload.durability().allows_stale_reads
             }
             _ => false,
@@ -105,8 +105,11 @@ impl Awaited {
                 elements.last_writes.push((value, (kind == EventKind::Ok).then_some(time.end)));
             }
         }
-        if (operation.action, kind) == (Action::Dequeue, EventKind::Info) {
-            self.keys.entry(operation.key).or_default().unanswered += 1;
+        if operation.action == Action::Dequeue
+            && kind != EventKind::Ok
+            && *response != Response::Refused
+        {
+            self.keys.entry(operation.key).or_default().may_redeliver = true;
         }
         if kind == EventKind::Ok && self.is_final {
             for (key, value) in self.returned(operation, response) {
@@ -132,7 +135,7 @@ impl Awaited {
     pub(super) fn missing(&self) -> BTreeMap<Key, Vec<Value>> {
         let of_key = |(key, elements): (&Key, &Elements)| {
             let missing = elements.missing(self.object);
-            (missing.len() > elements.unanswered).then_some((*key, missing))
+            (!missing.is_empty()).then_some((*key, missing))
         };
         self.keys.iter().filter_map(of_key).collect()
     }
@@ -162,6 +165,11 @@ impl Awaited {
             elements.largest
         };
         Operation { key, action: Action::write_of(self.object, value) }
+    }
+
+    /// Whether a missing element of this queue may still come, although later ones have.
+    pub(super) fn may_redeliver(&self, key: Key) -> bool {
+        self.keys.get(&key).is_some_and(|elements| elements.may_redeliver)
     }
 
     /// Whether the store has returned a probe that came after the writes to this object.
@@ -208,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_element_of_a_queue_is_awaited_unless_a_dequeue_may_have_taken_it() {
+    fn an_element_of_a_queue_is_awaited_and_may_come_again_after_a_failed_dequeue() {
         let mut queue = Awaited {
             object: Object::Queue,
             keys: BTreeMap::new(),
@@ -225,9 +233,9 @@ mod tests {
         assert_eq!(queue.probe(7), on(Action::Enqueue(3)));
         assert!(!queue.has_passed(7));
         queue.add(on(Action::Dequeue), EventKind::Ok, &Response::Value(Some(3)), 0..1);
-        assert!(queue.has_passed(7));
+        assert!(queue.has_passed(7) && !queue.may_redeliver(7));
 
         queue.add(on(Action::Dequeue), EventKind::Info, &Response::TimedOut, 0..1);
-        assert_eq!(queue.missing(), BTreeMap::new());
+        assert!(queue.may_redeliver(7) && queue.missing().contains_key(&7));
     }
 }

@@ -59,6 +59,7 @@ impl<W: AnyWorld> Runner<'_, W> {
         let Worker { operation, due, node, call, .. } = self.clients.workers[worker as usize];
         let classified = classify(&operation, response);
         real::name_node(self, node);
+        real::note_error_text(self, worker, now, response);
         self.recorder.complete(now, process, &operation, &classified)?;
         if let Some(name) = classified.error {
             real::note_error(self, name, response);

@@ -12,6 +12,7 @@ use super::completions::Completed;
 use super::versions::Versions;
 use super::written_once::WrittenOnce;
 use crate::evidence::StoreEvidence;
+use crate::ledgers::Ledgers;
 use crate::runner::ResponseCounts;
 use crate::timing::Timing;
 
@@ -40,7 +41,7 @@ impl Evidence {
         timing.service.split(0);
         Self {
             timing,
-            store: StoreEvidence::default(),
+            store: StoreEvidence { ledgers: Ledgers::new(workload), ..StoreEvidence::default() },
             seen: ResponseCounts::default(),
             served: NodeSet::EMPTY,
             keys: BTreeSet::new(),
@@ -80,6 +81,9 @@ impl Evidence {
         }
         if let Some(acknowledged) = &mut self.acknowledged {
             acknowledged.add(operation, kind, begun, now);
+        }
+        if let Some(ledgers) = &mut self.store.ledgers {
+            ledgers.add(operation, kind, response);
         }
         if let Some(awaited) = &mut self.awaited {
             awaited.add(operation, kind, response, begun..now);

@@ -69,6 +69,14 @@ pub struct Applied {
     pub(super) changed: bool,
 }
 
+/// A change that the world is still carrying out.
+#[derive(Debug, Clone)]
+pub(super) struct Requested {
+    pub(super) fault: Fault,
+    changed: bool,
+    number: usize,
+}
+
 /// The periods of faults.
 #[derive(Debug, Default)]
 pub struct Windows {
@@ -115,17 +123,36 @@ impl Faults {
         applied
     }
 
-    /// Tells the world to heal a fault, which stays active until its end is [recorded](Self::record). Returns whether
-    /// that changes anything.
-    pub(super) fn begin_to_heal(&mut self, world: &mut (impl World + ?Sized), end: &Fault) -> bool {
+    /// Tells the world of a change that takes time. It only counts once it is [recorded](Self::record_requested).
+    pub(super) fn request(
+        &mut self,
+        world: &mut (impl World + ?Sized),
+        fault: &Fault,
+    ) -> Requested {
         self.applied += 1;
-        world.apply(&end.change)
+        Requested {
+            fault: fault.clone(),
+            changed: world.apply(&fault.change),
+            number: self.applied - 1,
+        }
+    }
+
+    pub(super) fn record_requested(&mut self, requested: &Requested, at: Nanos) -> Applied {
+        let Requested { ref fault, changed, number } = *requested;
+        if changed || fault.is_end {
+            self.record_as(fault, number, at);
+        }
+        Applied { at, changed }
     }
 
     /// Records that a fault has begun or ended.
     pub(super) fn record(&mut self, fault: &Fault, now: Nanos) {
+        self.record_as(fault, self.applied, now);
+    }
+
+    /// The same for the change with this number.
+    fn record_as(&mut self, fault: &Fault, number: usize, now: Nanos) {
         if let Some(undo) = fault.undo() {
-            let number = self.applied;
             let down = undo.change.down().iter().copied().collect();
             let window =
                 FaultWindow { kind: undo.kind, from: now, to: Nanos::MAX, down, is_met: false };

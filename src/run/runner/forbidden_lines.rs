@@ -1,17 +1,19 @@
 //! Searches the logs of the nodes for lines that the workload forbids.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::io;
 use std::path::Path;
 
 use quorate_databases::cluster::own_server::Additions;
 use quorate_nodes::hosts::{LOGS, file_name};
 use quorate_nodes::world::TIMED_KILL;
+use quorate_platform::process::without_colours;
 use quorate_workload::Workload;
 
 use super::start::Run;
 use crate::evidence::ForbiddenLine;
 use crate::support::fit::fit_line;
-use crate::support::lines::lines;
+use crate::support::lines::try_lines;
 
 /// The lines of context. A stack trace follows its message.
 const BEFORE: usize = 3;
@@ -27,12 +29,12 @@ impl Run {
         let mut found = BTreeMap::new();
         for id in 0..workload.config.n {
             let node = file_name(&workload.node_names, id);
-            search(
-                &server.additions,
-                &node,
-                lines(&dir.join(LOGS).join(format!("{node}.log"))),
-                &mut found,
-            );
+            let searched = try_lines(&dir.join(LOGS).join(format!("{node}.log")))
+                .and_then(|log| search(&server.additions, &node, log, &mut found));
+            if let Err(error) = searched {
+                self.evidence.unread_log =
+                    Some(format!("the log of {node} cannot be read: {error}"));
+            }
         }
         self.evidence.forbidden_lines = found.into_values().collect();
     }
@@ -42,19 +44,23 @@ impl Run {
 fn search(
     additions: &Additions,
     node: &str,
-    log: impl Iterator<Item = String>,
+    log: impl Iterator<Item = io::Result<String>>,
     found: &mut BTreeMap<usize, ForbiddenLine>,
-) {
+) -> io::Result<()> {
     let mut recent = VecDeque::new();
-    for (number, line) in (1..).zip(log) {
+    for (number, raw) in (1..).zip(log) {
+        let raw = raw?;
+        let line = without_colours(&raw);
         for first in
             found.values_mut().filter(|first| first.node == node && number <= first.number + AFTER)
         {
             first.context.push(format!("  {}", fit_line(&line)));
         }
+        // In raw data, an escape byte may seem to make a code of the text after it.
+        let mut matches: BTreeMap<usize, &str> = additions.forbidding(&line).collect();
+        matches.extend((raw != line).then(|| additions.forbidding(&raw)).into_iter().flatten());
         // That line is Quorate's own.
-        for (place, pattern) in additions.forbidding(&line).filter(|_| !line.ends_with(TIMED_KILL))
-        {
+        for (place, pattern) in matches.into_iter().filter(|_| !line.ends_with(TIMED_KILL)) {
             let first = || {
                 let before =
                     recent.iter().map(|earlier: &String| format!("  {}", fit_line(earlier)));
@@ -73,6 +79,7 @@ fn search(
         recent.push_back(line);
         recent.drain(..recent.len().saturating_sub(BEFORE));
     }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -96,9 +103,11 @@ mod tests {
         for seed in 0..200 {
             let rng = &mut Seed(seed).fork("log");
             let log: Vec<_> = (0..seed % 20).map(|_| *samples.choose(rng).unwrap()).collect();
-            let (mut found, lines) =
-                (BTreeMap::new(), log.iter().map(|(line, _)| (*line).to_owned()));
-            search(&workload.own_server().unwrap().additions, "n1", lines, &mut found);
+            let (mut found, lines) = (
+                BTreeMap::new(),
+                log.iter().map(|(line, _)| Ok(line.replace("lost", "\x1b[31mlost\x1b[0m"))),
+            );
+            search(&workload.own_server().unwrap().additions, "n1", lines, &mut found).unwrap();
             for pattern in 0..2 {
                 let matches: Vec<usize> =
                     (0..log.len()).filter(|line| log[*line].1 == Some(pattern)).collect();

@@ -11,7 +11,7 @@ use crate::runner::faults::Applied;
 impl<W: AnyWorld> Runner<'_, W> {
     /// Begins, ends or postpones a fault that is due. Returns whether there was one.
     pub(super) fn inject(&mut self, now: Nanos) -> Result<bool, RecordError> {
-        real::record_healed_faults(self)?;
+        real::record_deferred_faults(self)?;
         self.start_pending_faults(now);
         if let Some(link) = self.world.take_awaited() {
             self.nemesis.message_arrived(now, link);
@@ -52,7 +52,7 @@ impl<W: AnyWorld> Runner<'_, W> {
 
     /// Begins or ends a fault, and records that.
     pub(super) fn apply(&mut self, fault: &Fault) -> Result<(), RecordError> {
-        if fault.is_end && real::heals(self, fault)? {
+        if real::defers(self, fault)? {
             return Ok(());
         }
         let applied = self.faults.inject(&mut *self.world, fault);

@@ -37,6 +37,8 @@ struct LockClient {
     stalled: Option<(Key, Value)>,
     /// The token that its pending compare-and-set would grant.
     claimed: Option<Value>,
+    /// Whether it has acquired a lock, and has not released it.
+    holds: bool,
 }
 
 impl Locks {
@@ -62,6 +64,14 @@ impl Locks {
             Some((key, LockAction::Write(token)))
         })?;
         Some(Operation { key, action: Action::Lock(action) })
+    }
+
+    /// Whether a worker abandons a lock by beginning this operation. It must then become another process, since a
+    /// re-entrant lock rightly lets its holder in again.
+    pub(super) fn abandons(&mut self, worker: u32, action: Action) -> bool {
+        !self.are_built
+            && action == Action::Lock(LockAction::Acquire)
+            && std::mem::take(&mut self.clients[worker as usize].holds)
     }
 
     /// The first request of an operation.
@@ -117,6 +127,13 @@ impl Locks {
     fn plan(&mut self, worker: u32, Operation { key, action }: Operation, result: &Response) {
         let client = &mut self.clients[worker as usize];
         let Action::Lock(action) = action else { return };
+        match (action, result) {
+            (LockAction::Acquire, Response::Value(_)) => client.holds = true,
+            (LockAction::Release(_), Response::Written | Response::WrittenAt(_)) => {
+                client.holds = false;
+            }
+            _ => {}
+        }
         match (action, result) {
             (LockAction::Acquire, &Response::Value(Some(token)))
                 if self.object == Object::Lease =>

@@ -222,6 +222,10 @@ impl<'f, W: AnyWorld> Runner<'f, W> {
         due: Nanos,
     ) -> Result<(), RecordError> {
         let (group, node) = self.clients.take(worker, node);
+        if self.clients.locks.as_mut().is_some_and(|locks| locks.abandons(worker, operation.action))
+        {
+            self.clients.replace_process(worker);
+        }
         let process = self.clients.workers[worker as usize].process;
         let begun = self.world.now();
         let call = self.recorder.position() + 1;

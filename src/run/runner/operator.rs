@@ -97,7 +97,7 @@ impl<W: AnyWorld> Operator for Watched<'_, '_, W> {
 
     fn wait(&mut self, until: Nanos) -> Result<Option<Reply>, RunError> {
         let runner = &mut *self.runner;
-        real::record_healed_faults(runner)?;
+        real::record_deferred_faults(runner)?;
         let Some((completion, kind)) = runner.wait(until.min(runner.clients.rested_at()))? else {
             return Ok(None);
         };

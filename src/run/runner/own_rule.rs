@@ -33,8 +33,9 @@ struct Printed {
     verdict: Verdict,
     reason: Option<String>,
     /// The `index` of an event of each.
-    #[serde(default)]
-    operations: BTreeSet<u64>,
+    operations: Option<BTreeSet<u64>>,
+    /// The kind of violation, which names the finding.
+    name: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize)]
@@ -129,7 +130,7 @@ fn answer(
 ) -> Result<RuleAnswer, String> {
     let line = last_line(printed);
     let parsed = serde_json::from_str(printed).or_else(|_| serde_json::from_str(line));
-    let Ok(Printed { verdict, reason, operations }) = parsed else {
+    let Ok(Printed { verdict, reason, operations, name }) = parsed else {
         let what =
             if line.is_empty() { "nothing".to_owned() } else { format!("`{}`", fit_line(line)) };
         let how = if status.success() { String::new() } else { format!(", and failed ({status})") };
@@ -142,7 +143,10 @@ fn answer(
             Err(format!("answered valid, but failed ({status})"))
         }
         Verdict::Valid => Ok(RuleAnswer::Valid(reason)),
-        Verdict::Invalid => Ok(RuleAnswer::Invalid(reason, cited(&operations, history)?)),
+        Verdict::Invalid => {
+            let cited = cited(&operations.unwrap_or_default(), history)?;
+            Ok(RuleAnswer::Invalid { reason, cited, name })
+        }
         Verdict::Unknown if reason.is_empty() => {
             Ok(RuleAnswer::Unknown("the rule could not decide".to_owned()))
         }
@@ -250,7 +254,9 @@ mod tests {
             )
         };
         for indices in ["[0]", "[1]", "[1, 0]"] {
-            let Ok(RuleAnswer::Invalid(_, cited)) = citing(indices) else { panic!("{indices}") };
+            let Ok(RuleAnswer::Invalid { cited, .. }) = citing(indices) else {
+                panic!("{indices}")
+            };
             assert_eq!(
                 cited,
                 "  #0 at 0.001s, process 3 on n1: watch of key 0 with 7 → ok [1,2]\n"

@@ -125,8 +125,9 @@ impl<W: AnyWorld> Runner<'_, W> {
         while self.world.is_applying() && !self.has_node_failed() {
             self.save_history(self.world.now())?;
             self.wait(Nanos::MAX)?;
+            real::record_deferred_faults(self)?;
         }
-        Ok(real::record_healed_faults(self)?)
+        Ok(real::record_deferred_faults(self)?)
     }
 
     /// The same, but a run that is stopped does not wait for the nodes that Quorate has started, since they end with it.
@@ -136,6 +137,7 @@ impl<W: AnyWorld> Runner<'_, W> {
                 return Ok(());
             }
             self.wait(Nanos::MAX)?;
+            real::record_deferred_faults(self)?;
         }
         self.await_changes()
     }

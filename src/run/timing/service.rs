@@ -78,8 +78,9 @@ impl Service {
     /// Counts the response to an operation that did not succeed, and has this error in the history.
     pub(crate) fn note_error(&mut self, name: &str, response: &Response) {
         let text = response.error_text();
-        let is_unknown =
-            text.is_some() && (response.is_breakdown() || name == KnownError::MALFORMED);
+        let is_unknown = text.is_some()
+            && (response.is_breakdown()
+                || [KnownError::MALFORMED, KnownError::WRONG_FORM.name].contains(&name));
         let counts = if is_unknown { &mut self.unknown_errors } else { &mut self.failures };
         counts.add(name, text);
     }

@@ -124,7 +124,14 @@ impl Workload {
     /// Whether every lost write also violates this condition.
     fn includes_durability(&self, condition: Condition) -> bool {
         match condition {
-            Condition::AtLeastOnce => true,
+            Condition::AtLeastOnce | Condition::ExactlyOnce => true,
+            // No write replaces another one there, so every level keeps all that have committed.
+            Condition::Isolated(_)
+                if self.stated_promise().is_some()
+                    && matches!(self.clients.registers.object, Object::List | Object::LongFork) =>
+            {
+                true
+            }
             // A register also converges if an older write wins.
             Condition::StrongEventual => self.clients.registers.object != Object::Register,
             _ => condition.forbids(Anomaly::LostWrite) && !self.may_read_old_versions(condition),

@@ -1,4 +1,4 @@
-//! The fields `services`, `faults`, `forbidden_logs` and `rule` of the table `server`.
+//! The fields `services`, `faults`, `forbidden_logs`, `redelivery` and `rule` of the table `server`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,6 +33,7 @@ pub(super) fn read(file: &File, commands: &mut Commands) -> Resolved<Additions> 
     let mut additions = Additions {
         forbidden_logs: forbidden_logs(file)?,
         rule: rule(file)?,
+        redelivery: redelivery(file)?,
         ..Additions::default()
     };
     read_faults(file, &mut additions, commands)?;
@@ -179,6 +180,13 @@ fn forbidden_logs(file: &File) -> Resolved<Vec<Regex>> {
         }
     };
     all.iter().map(|text| pattern(text).map_err(|problem| wrong(file, FIELD, problem))).collect()
+}
+
+fn redelivery(file: &File) -> Resolved<Option<Duration>> {
+    let Some(given) = file.get::<String>("server.redelivery")? else { return Ok(None) };
+    let time =
+        parse_duration(&given.value).map_err(|problem| wrong(file, "redelivery", problem))?;
+    Ok(Some(Duration::from_nanos(time)))
 }
 
 fn rule(file: &File) -> Resolved<Option<OwnRule>> {

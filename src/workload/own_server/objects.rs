@@ -21,6 +21,9 @@ fn promises(object: Object) -> Vec<Condition> {
     let mut all: Vec<Condition> = match object {
         Object::Register => return Interface::Http.guarantees().to_vec(),
         Object::Set | Object::Counter => vec![Condition::Linearizable, Condition::Eventual],
+        Object::Queue => {
+            vec![Condition::Linearizable, Condition::ExactlyOnce, Condition::AtLeastOnce]
+        }
         _ => [object.kind().strongest].into_iter().chain(levels).collect(),
     };
     all.dedup();

@@ -130,25 +130,9 @@ impl RegressionTest {
         Ok(tests)
     }
 
-    /// Leaves it only a few runs, with the faults around its failure if the finding has them.
-    pub fn make_quick(&mut self) -> Result<()> {
+    /// Leaves it only a few runs of the workload that has failed.
+    pub fn make_quick(&mut self) {
         (self.is_quick, self.varied) = (true, None);
-        let Some(record) = self.saved.as_mut().map(|saved| &mut saved.finding) else {
-            return Ok(());
-        };
-        if record.quick.is_empty() || self.lacks_saved_run || self.workload.target.is_existing() {
-            return Ok(());
-        }
-        let around = File::parse(&self.path, &record.quick).and_then(|file| file.resolve_to_run());
-        let around =
-            around.with_context(|| format!("{}: `quick` in [finding]", self.path.display()))?;
-        let mut workload = Workload { nemesis: around.nemesis, ..self.workload.clone() };
-        workload.clients.time_limit = around.clients.time_limit;
-        if workload.check().is_ok() {
-            // The repeats were those of the other workload.
-            (self.workload, record.repeats) = (workload, None);
-        }
-        Ok(())
     }
 
     fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {

@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::Result;
 use quorate_harness::nemesis::{FaultSchedule, Occurrence, Recording, recorded};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::time::{Nanos, SECOND};
+use quorate_harness::support::time::Nanos;
 use quorate_harness::world::servers::{Servers, Setup};
 use quorate_nodes::world::MERGED_LOG;
 use quorate_run::judge::{Judgement, NODE_FAILURE, UNAVAILABLE};
@@ -29,12 +29,9 @@ pub const ISSUE: &str = "issue.md";
 /// The workload with the faults that really happened, and the one with only those around the first affected write.
 pub(super) const SCHEDULE: &str = "schedule.toml";
 pub(super) const SUSPECTS: &str = "suspects.toml";
-/// Those faults again, or else all, in a run that is as short as it can be.
-pub(crate) const QUICK: &str = "quick.toml";
 /// A sentence for each published bug that the finding resembles.
 pub const KNOWN_BUGS: &str = "known.txt";
 pub(super) const REPRODUCTION: &str = "reproduce.toml";
-const QUICK_TIME_MIN: Nanos = 5 * SECOND;
 const SERVERS: &str = "servers";
 /// The compressed data of one node, and that of all runs of a campaign.
 const NODE_BYTES_MAX: u64 = 25_000_000;
@@ -61,11 +58,6 @@ pub(super) fn fill(
     let moment = first_write.or(failed_at);
     let recording = recorded(&workload.nemesis, faults);
     save_schedules(dir, (workload, seed), &recording, moment)?;
-    if let Some(quick) = moment.and_then(|moment| around(workload, &recording, moment, failed_at)) {
-        dir.replace(QUICK, |out| {
-            out.write_all(workload_file::text(&quick, Some(seed)).as_bytes())
-        })?;
-    }
     let has_crash = findings.contains(&NODE_FAILURE);
     let has_wrong_data =
         findings.iter().any(|finding| ![NODE_FAILURE, UNAVAILABLE].contains(finding));
@@ -97,30 +89,6 @@ pub(super) fn fill(
     };
     dir.replace(ISSUE, |out| write!(out, "{issue}"))?;
     add_reproduction(dir.path(), &workload_file::text(workload, Some(seed)), None)
-}
-
-/// The workload with only the two turns of faults around a moment, and with the time to have them twice. If its faults take no
-/// turns, it only ends sooner. `None` if it has steps of its own.
-fn around(
-    workload: &Workload,
-    Recording { beside, turns }: &Recording,
-    moment: Nanos,
-    failed_at: Option<Nanos>,
-) -> Option<Workload> {
-    if workload.is_probe() || workload.has_fixed_steps() {
-        return None;
-    }
-    let (mut quick, whole_time) = (workload.clone(), workload.clients.time_limit);
-    let mut time = failed_at.unwrap_or(whole_time).saturating_mul(3) / 2;
-    if !turns.is_empty() {
-        let first = turns.partition_point(|(at, _)| *at <= moment).saturating_sub(1);
-        let end = turns.len().min(first + 2);
-        let steps = turns[first..end].iter().flat_map(|(_, steps)| steps);
-        quick.nemesis = beside.iter().chain(steps).cloned().collect();
-        time = 2 * turns.get(end).map_or(whole_time, |(at, _)| *at).saturating_sub(turns[first].0);
-    }
-    quick.clients.time_limit = (time / SECOND * SECOND).max(QUICK_TIME_MIN).min(whole_time);
-    Some(quick)
 }
 
 fn save_schedules(

@@ -51,8 +51,8 @@ use super::{CampaignStore, Group, Plan, Row};
 pub use corpus::pass_on_schedules;
 pub(crate) use election::Election;
 pub use episodes::{EpisodeCoverage, activity_names};
+pub(crate) use folder::add_reproduction;
 pub use folder::{ISSUE, KNOWN_BUGS};
-pub(crate) use folder::{QUICK, add_reproduction};
 pub(crate) use machine::faults_asked_for;
 pub use machine::{Impossible, impossible_faults, leave_out_impossible_faults};
 pub use near::NearMisses;
@@ -168,13 +168,18 @@ fn draw_recipe(
 }
 
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.
-fn keep(store: &mut CampaignStore, workload: &Workload, row: &Row, evidence: &str) -> Result<()> {
+fn keep(
+    store: &mut CampaignStore,
+    workload: &Workload,
+    row: &Row,
+    (evidence, is_witness): (&str, bool),
+) -> Result<()> {
     if row.is_failure() || !row.found.is_empty() {
         let (variant, name) =
             (read_variant(store, row.seed)?, saved_as(&workload.name, row.seed, ""));
         store.save(&name, &workload_file::text(&variant, Some(row.seed)))?;
         store.save(&(name.trim_end_matches("toml").to_owned() + "txt"), evidence)?;
-    } else if row.inconclusive.is_none() {
+    } else if row.inconclusive.is_none() && !is_witness {
         // A night of these would fill the disk.
         let dir = run_dir(store, row.seed);
         RunDir::open(&dir)?.remove_results();

@@ -193,6 +193,10 @@ impl World for Measured {
         self.world.is_applying()
     }
 
+    fn is_under_way(&self, fault: &str, is_end: bool) -> bool {
+        self.world.is_under_way(fault, is_end)
+    }
+
     fn unconfirmed(&self) -> Vec<usize> {
         self.world.unconfirmed()
     }

@@ -10,6 +10,7 @@ use std::{fs, thread};
 
 use anyhow::{Context as _, Result};
 use quorate_harness::support::rng::Seed;
+use quorate_harness::support::text::without_numbers;
 use quorate_harness::support::warnings::warn;
 use quorate_harness::world::LiveError;
 use quorate_nodes::world::ClusterSlot;
@@ -104,6 +105,20 @@ struct State<'a> {
 /// Whether the faults of a variant are episodes, or have come from the grammar.
 fn has_schedule(base: &Workload, variant: &Workload) -> bool {
     base.varied.contains(&Aspect::Faults) && variant.runbook().is_none() && !variant.is_probe()
+}
+
+/// Whether a run has shown something that its guarantee allows, and that no earlier run of its workload has.
+fn is_first_witness(row: &Row, earlier: &[Row]) -> bool {
+    let shown = |row: &Row| -> Vec<String> {
+        let caveats = row.circumstances.iter().flat_map(|known| &known.caveats);
+        caveats.flat_map(|caveats| &caveats.found).map(|line| without_numbers(line)).collect()
+    };
+    let mut new = shown(row);
+    for other in earlier.iter().filter(|other| other.workload == row.workload) {
+        let known = shown(other);
+        new.retain(|line| !known.contains(line));
+    }
+    !new.is_empty()
 }
 
 fn with_strongest_modes(base: &Workload) -> Workload {
@@ -281,7 +296,7 @@ impl State<'_> {
         }
         (row.trial, row.workload) = (trial.number, workload);
         row.new = tally.new_in(trial.number, &covered);
-        keep(self.store, base, &row, &evidence)?;
+        keep(self.store, base, &row, (&evidence, is_first_witness(&row, self.rows)))?;
         tally.add(&row, &self.plan.workloads);
         if has_schedule(base, &trial.variant) {
             // Its variations would be inconclusive, too.
@@ -308,7 +323,11 @@ impl LiveCampaign {
         watch: &mut dyn FnMut(&Tally),
     ) -> Result<Tally> {
         let (sender, results) = channel();
-        let mut idle: Vec<_> = (1..=self.jobs)
+        // A probe mostly waits for timeouts, so it takes no job from the other runs.
+        let may_share_files = limits.choices.has_one_cluster
+            && plan.workloads.iter().any(|workload| workload.own_server().is_some());
+        let slots = self.jobs + usize::from(!may_share_files);
+        let mut idle: Vec<_> = (1..=slots)
             .rev()
             .map(|job| ClusterSlot::new(store.file(&format!("clusters/{job}"))))
             .collect();
@@ -338,11 +357,10 @@ impl LiveCampaign {
             let possible = swarm::possible_episodes(&main, Machine::this());
             state.schedules.of(&base.name).episodes.allow(possible, &limits.choices.activities)?;
         }
-        // A probe mostly waits for timeouts, so it keeps no other run from a busy machine.
         let mut probes = 0;
         thread::scope(|scope| {
             loop {
-                while self.jobs - idle.len() < self.jobs.min(state.throttle.jobs + probes)
+                while slots - idle.len() < slots.min(state.throttle.jobs + probes)
                     && !self.cancel.is_requested()
                     && (limits.goes_on)(&tally)
                     && let Some(number) = state.next_number(None)
@@ -358,7 +376,7 @@ impl LiveCampaign {
                         let _ = sender.send((trial, result, slot));
                     });
                 }
-                if idle.len() == self.jobs {
+                if idle.len() == slots {
                     tally.sort();
                     return Ok(tally);
                 }

@@ -15,6 +15,8 @@ pub struct Additions {
     pub faults: Vec<&'static FaultKind>,
     pub forbidden_logs: Vec<Regex>,
     pub rule: Option<OwnRule>,
+    /// How long a queue takes to deliver an element again whose delivery has failed.
+    pub redelivery: Option<Duration>,
 }
 
 /// A program that all nodes use, such as an object store. Its commands are among those of the server.

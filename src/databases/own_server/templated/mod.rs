@@ -208,8 +208,9 @@ pub fn meaning(
         Returns::Value if operation.action == Action::Read => Response::malformed(text),
         _ => message.malformed(text),
     };
-    let read =
-        |json: &Json| message.response(spec, operation, json).unwrap_or_else(|| malformed(&text));
+    // Only this status claims that the body is the result.
+    let wrong = || if status == 200 { message.wrong_form(&text) } else { malformed(&text) };
+    let read = |json: &Json| message.response(spec, operation, json).unwrap_or_else(wrong);
     let is_read = message.returns().may_be_missing();
     let at = |pointer: &String| {
         context::select(

@@ -26,6 +26,8 @@ pub enum Condition {
     StrongEventual,
     /// Queues: every acknowledged element is eventually delivered, possibly more than once and in any order.
     AtLeastOnce,
+    /// Queues: the same, and no element is delivered twice.
+    ExactlyOnce,
     /// Logs: every acknowledged record stays in the log at one offset, after those acknowledged before it was sent.
     Durable,
     /// Generators and echoes: no identifier is returned twice, and every number that a client sends comes back.
@@ -56,6 +58,7 @@ impl Condition {
             Self::NoGuarantee
             | Self::WrittenValues
             | Self::AtLeastOnce
+            | Self::ExactlyOnce
             | Self::Durable
             | Self::Correct
             | Self::Isolated(_) => &[],
@@ -104,7 +107,9 @@ impl Condition {
             // Runs only compare versions by the rules that their guarantee implies.
             Anomaly::VersionOrder => self > Self::WrittenValues,
             Anomaly::LostWrite | Anomaly::StaleRead => self >= Self::WeaklyRegular,
-            Anomaly::LostElement => self == Self::AtLeastOnce || self == Self::Linearizable,
+            Anomaly::LostElement => {
+                matches!(self, Self::AtLeastOnce | Self::ExactlyOnce | Self::Linearizable)
+            }
             _ => self == Self::Linearizable,
         }
     }
@@ -116,6 +121,7 @@ impl Condition {
             Self::Eventual => "eventually consistent",
             Self::StrongEventual => "strongly eventually consistent",
             Self::AtLeastOnce => "delivered at least once",
+            Self::ExactlyOnce => "delivered exactly once",
             Self::Durable => "durable",
             Self::Correct => "correct",
             Self::Sequential => "sequentially consistent",
@@ -135,6 +141,7 @@ impl Condition {
             Self::Eventual => "eventual consistency",
             Self::StrongEventual => "strong eventual consistency",
             Self::AtLeastOnce => "at-least-once delivery",
+            Self::ExactlyOnce => "exactly-once delivery",
             Self::Durable => "durability",
             Self::Correct => "correctness",
             Self::Sequential => "sequential consistency",

@@ -149,7 +149,10 @@ impl Contexts {
                 let operation = op.text.replace(" → ", " of ").replacen("write ", "write of ", 1);
                 format!("The {operation} went to {} during this fault: {faults}.", op.node)
             }
-            None => "No fault was in force during these operations.".to_owned(),
+            None => match context.faults_between() {
+                Some(faults) => format!("This fault came between these operations: {faults}."),
+                None => "No fault was in force during these operations.".to_owned(),
+            },
         })
     }
 
@@ -196,6 +199,13 @@ impl Cited {
 
 impl Context {
     /// A context without its leaders and lines. Without operations, it covers the whole run.
+    /// The faults from the first operation to the last.
+    fn faults_between(&self) -> Option<String> {
+        let from = self.operations.iter().map(|op| op.from).min()?;
+        let last = self.operations.iter().max_by_key(|op| op.to)?;
+        self.faults_during(&Cited { from, ..last.clone() })
+    }
+
     fn around(violation: Option<usize>, operations: Vec<Cited>, trace: &Trace) -> Self {
         let first = operations.iter().map(|op| op.from).min().unwrap_or(0);
         let last = operations.iter().map(|op| op.to + AFTER).max().unwrap_or(Nanos::MAX);

@@ -18,6 +18,7 @@ use super::finish::FinalReads;
 use super::reading::Reading;
 use super::to_the_end::ReadingToTheEnd;
 use crate::evidence::{MissingWrites, Remains};
+use crate::ledgers::Ledgers;
 use crate::runner::acknowledged::Probing;
 use crate::runner::awaited::Awaited;
 use crate::runner::notices::notify_of_wait;
@@ -43,6 +44,7 @@ fn settle(runner: &mut Runner<'_, impl AnyWorld>) -> Result<(), RunError> {
     runner.evidence.timing.service.split(now);
     runner.evidence.timing.service.settled_at = Some(now);
     runner.evidence.awaited.iter_mut().for_each(Awaited::settle);
+    runner.evidence.store.ledgers.iter_mut().for_each(Ledgers::settle);
     Ok(runner.recorder.settled(now)?)
 }
 
@@ -293,7 +295,10 @@ fn wait_for_writes(
     let acknowledged =
         runner.evidence.acknowledged.as_ref().filter(|_| is_last || is_thorough(runner));
     let missed = acknowledged.map_or_default(|all| reading.missed(all));
-    if runner.evidence.acknowledged.is_none() && !missing(runner, reading).is_empty() {
+    let lacks_transfer = runner.evidence.store.ledgers.as_ref().is_some_and(Ledgers::is_any_wrong);
+    if lacks_transfer
+        || runner.evidence.acknowledged.is_none() && !missing(runner, reading).is_empty()
+    {
         return if is_last { longest_wait(runner) } else { 0 };
     }
     if missed.is_empty() {
@@ -338,6 +343,7 @@ fn probe_for_lag(
 ) -> Result<Vec<Key>, RunError> {
     // A real store may show a new register at once, and a change to one much later.
     let values = if runner.workload.is_real() { 1..=2 } else { 1..=1 };
+    let is_queue = runner.workload.clients.registers.object == Object::Queue;
     let mut writes = Vec::new();
     for node in (0..runner.workload.config.n).filter(|node| !silent.contains(*node)) {
         let keys = match &runner.evidence.awaited {
@@ -347,6 +353,10 @@ fn probe_for_lag(
         for key in keys {
             let write = |value| (node, Operation { key, action: Action::Write(value) });
             match &mut runner.evidence.awaited {
+                // A queue that drops elements may drop a probe, too.
+                Some(awaited) if is_queue => {
+                    writes.extend((0..PROBES).map(|_| (node, awaited.probe(key))));
+                }
                 Some(awaited) => writes.push((node, awaited.probe(key))),
                 None => writes.extend(values.clone().rev().map(write)),
             }
@@ -404,7 +414,10 @@ pub(super) fn read_to_the_end(
         let missing: Vec<Key> =
             awaited.missing().into_keys().filter(|key| ended.contains(key)).collect();
         let has_passed = missing.iter().all(|key| awaited.has_passed(*key));
-        let wait = if has_passed { shortest_wait(runner) } else { longest_wait(runner) };
+        let mut wait = if has_passed { shortest_wait(runner) } else { longest_wait(runner) };
+        if missing.iter().any(|key| awaited.may_redeliver(*key)) {
+            wait = wait.max(wait_for_redelivery(runner));
+        }
         note_missing(runner, missing.len(), reads.quiet);
         if missing.is_empty() || has_probed && reads.quiet >= wait {
             note_lag(runner, &missing);
@@ -413,10 +426,9 @@ pub(super) fn read_to_the_end(
         if !std::mem::replace(&mut has_probed, true) {
             probe_for_lag(runner, &missing, silent, clients.time_limit, watch)?;
         }
-        let mut quiet = reads.quiet.clamp(MILLISECOND, wait.max(MILLISECOND));
+        let left = wait.saturating_sub(reads.quiet).max(clients.settle).max(MILLISECOND);
+        let quiet = reads.quiet.clamp(MILLISECOND, left);
         if runner.workload.existing().is_some() {
-            let left = wait.saturating_sub(reads.quiet).max(clients.settle).max(MILLISECOND);
-            quiet = quiet.min(left);
             notify_of_wait(runner, left);
         }
         runner.be_quiet(quiet, watch)?;
@@ -426,7 +438,13 @@ pub(super) fn read_to_the_end(
     Ok(())
 }
 
-/// Returns the objects whose end a client has found within `time_limit`.
+/// How long a queue has to deliver an element again. That may take a little longer than it says.
+fn wait_for_redelivery(runner: &Runner<'_, impl AnyWorld>) -> Nanos {
+    let stated = runner.workload.own_server().and_then(|server| server.additions.redelivery);
+    stated.map_or(longest_wait(runner), |time| time.as_nanos() as Nanos) + shortest_wait(runner)
+}
+
+/// Returns the objects whose end a client has found. A real store gets more time for as long as it returns new elements.
 fn read_each_to_its_end(
     runner: &mut Runner<'_, impl AnyWorld>,
     keys: &[Key],
@@ -436,9 +454,18 @@ fn read_each_to_its_end(
     let (object, n) = (clients.registers.object, runner.workload.config.n);
     let readers = runner.clients.final_nodes.map_or(clients.count, |_| clients.count.min(n.into()));
     let mut reading = ReadingToTheEnd::new(object, keys, readers, n);
-    let until = runner.world.now().saturating_add(clients.time_limit);
-    runner.carry_out(&mut reading, until, watch)?;
-    Ok(reading.into_ended())
+    let is_real = runner.workload.is_real();
+    let limit = clients.time_limit.max(if is_real { clients.restart_timeout } else { 0 });
+    // A store that invents elements never ends.
+    let progress_max = runner.clients.ops * u64::from(readers);
+    loop {
+        let (before, until) = (reading.progress(), runner.world.now().saturating_add(limit));
+        runner.carry_out(&mut reading, until, watch)?;
+        let is_cut_short = is_real && runner.world.now() >= until && !runner.has_stopped();
+        if !(is_cut_short && (before + 1..progress_max).contains(&reading.progress())) {
+            return Ok(reading.into_ended());
+        }
+    }
 }
 
 /// After a round of final reads, notes the siblings that they could not return.

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response, Version};
-use quorate_harness::protocol::{Key, NodeId, Object};
+use quorate_harness::protocol::{Key, NodeId, Object, Value};
 use quorate_harness::support::time::Nanos;
 
 use crate::runner::assignment::NodeAssignment;
@@ -32,6 +32,8 @@ struct Reader {
     /// Number of failures in a row.
     failed_times: u32,
     left: VecDeque<Left>,
+    /// The distinct elements that it has got, with their objects.
+    got: BTreeSet<(Key, Value)>,
 }
 
 /// Every client dequeues from every queue until it is empty, or reads every log from its start.
@@ -52,8 +54,14 @@ impl ReadingToTheEnd {
             node: NodeAssignment::home(client, nodes),
             failed_times: 0,
             left: left.clone(),
+            got: BTreeSet::new(),
         };
         Self { object, nodes, readers: (0..clients).map(reader).collect(), ended: BTreeSet::new() }
+    }
+
+    /// A number that grows whenever a client gets an element for the first time.
+    pub(super) fn progress(&self) -> u64 {
+        self.readers.iter().map(|reader| reader.got.len() as u64).sum()
     }
 
     /// The objects whose end at least one client has found.
@@ -72,7 +80,7 @@ impl Phase for ReadingToTheEnd {
     }
 
     fn learn(&mut self, worker: u32, _now: Nanos, kind: EventKind, response: Response) {
-        let Reader { node, failed_times, left } = &mut self.readers[worker as usize];
+        let Reader { node, failed_times, left, got } = &mut self.readers[worker as usize];
         let Some(first) = left.front_mut() else { return };
         if kind != EventKind::Ok {
             // Some nodes never answer, such as followers of a log that only its leader serves. The client begins again
@@ -86,6 +94,7 @@ impl Phase for ReadingToTheEnd {
             return;
         }
         *failed_times = 0;
+        got.extend(response.found().map(|value| (first.key, value)));
         if let Response::ValueAt(_, offset) = response {
             first.offset = offset + 1;
         }

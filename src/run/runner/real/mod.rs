@@ -44,7 +44,7 @@ pub(super) use siblings::{
 use std::collections::BTreeSet;
 
 use quorate_checker::EventKind;
-use quorate_harness::client::{Action, Response, classify};
+use quorate_harness::client::{Action, KnownError, Response, classify};
 use quorate_harness::nemesis::{CueOutcome, Fault, FaultKind, Nemesis, targets_in_words};
 use quorate_harness::protocol::{Key, NodeId};
 use quorate_harness::support::rng::Seed;
@@ -64,9 +64,10 @@ use self::outages::{AFTERMATH, Outages};
 use self::pacing::Pacing;
 use self::reach::Reach;
 use super::completions::Completed;
-use super::{AnyWorld, FinalReads, Runner, Watch};
+use super::{AnyWorld, FinalReads, Runner, Watch, Worker};
+use crate::evidence::WrongForm;
 use crate::record::{CorruptValues, RecordError};
-use crate::runner::faults::Applied;
+use crate::runner::faults::{Applied, Requested};
 use crate::runner::{RunError, Stage};
 use crate::siblings::Siblings;
 use crate::timing::Availability;
@@ -88,8 +89,8 @@ pub(super) struct RealChecks {
     stalls: Option<Stalls>,
     audit: AuditState,
     recovery: Option<RecoveryBegun>,
-    /// The ends of faults whose commands still run, and whether each changes anything.
-    healing: Vec<(Fault, bool)>,
+    /// The beginnings and ends of faults whose commands still run.
+    requested: Vec<Requested>,
 }
 
 impl RealChecks {
@@ -108,7 +109,7 @@ impl RealChecks {
             stalls: Stalls::new(workload),
             audit: AuditState::default(),
             recovery: None,
-            healing: Vec::new(),
+            requested: Vec::new(),
         }
     }
 
@@ -169,6 +170,24 @@ pub(super) fn name_node(runner: &mut Runner<'_, impl AnyWorld>, node: NodeId) {
 pub(super) fn note_error(runner: &mut Runner<'_, impl AnyWorld>, name: &str, response: &Response) {
     if runner.workload.is_real() {
         runner.evidence.timing.service.note_error(name, response);
+    }
+}
+
+/// Before a completion is recorded: keeps the words of the store, if it has answered with an error.
+pub(super) fn note_error_text(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    worker: u32,
+    at: Nanos,
+    response: &Response,
+) {
+    let Some(text) = response.error_text() else { return };
+    let masked = runner.workload.real().map(|real| real.spec.secrets.mask().text(text));
+    let text = masked.unwrap_or_else(|| text.to_owned());
+    runner.recorder.with_error_text(&text);
+    if response.is_error(&KnownError::WRONG_FORM) {
+        let Worker { node, operation, .. } = runner.clients.workers[worker as usize];
+        let first = WrongForm { node, operation, at, text, count: 0 };
+        runner.evidence.store.wrong_form.get_or_insert(first).count += 1;
     }
 }
 
@@ -251,37 +270,50 @@ pub(super) fn announce_fault(runner: &mut Runner<'_, impl AnyWorld>, fault: &Fau
     runner.world.note_occurrence(occurrence);
 }
 
-/// Before a fault ends. Returns whether this has taken over the healing, and will record it.
-pub(super) fn heals(
+/// Before a fault begins or ends. Returns whether that takes time; this then applies it, and records it when it is done.
+pub(super) fn defers(
     runner: &mut Runner<'_, impl AnyWorld>,
-    end: &Fault,
+    fault: &Fault,
 ) -> Result<bool, RecordError> {
-    if let Some(since) = runner.real.outages.as_ref().and_then(Outages::since) {
-        runner.faults.blame(end, since, AFTERMATH);
+    if let Some(since) =
+        runner.real.outages.as_ref().and_then(Outages::since).filter(|_| fault.is_end)
+    {
+        runner.faults.blame(fault, since, AFTERMATH);
     }
     // A command can take minutes to reach a cluster that already runs, and the fault lasts until then.
-    if !runner.workload.target.is_existing() {
+    let is_remote = fault.is_end && runner.workload.target.is_existing();
+    let is_own = (runner.workload.own_server())
+        .is_some_and(|server| server.additions.faults.contains(&fault.kind));
+    if !is_remote && !is_own {
         return Ok(false);
     }
-    let changed = runner.faults.begin_to_heal(&mut *runner.world, end);
-    runner.real.healing.push((end.clone(), changed));
-    if let Some(pacing) = &mut runner.real.pacing {
+    let requested = runner.faults.request(&mut *runner.world, fault);
+    runner.real.requested.push(requested);
+    if let Some(pacing) = runner.real.pacing.as_mut().filter(|_| is_remote) {
         pacing.heal(runner.world.now());
     }
-    record_healed_faults(runner).map(|()| true)
+    record_deferred_faults(runner).map(|()| true)
 }
 
-/// Records the ends of the faults whose commands have finished.
-pub(super) fn record_healed_faults(
+/// Records the beginnings and ends of the faults whose commands have finished.
+pub(super) fn record_deferred_faults(
     runner: &mut Runner<'_, impl AnyWorld>,
 ) -> Result<(), RecordError> {
-    if runner.real.healing.is_empty() || runner.world.is_applying() {
+    if runner.real.requested.is_empty()
+        || runner.workload.target.is_existing() && runner.world.is_applying()
+    {
         return Ok(());
     }
-    for (end, changed) in std::mem::take(&mut runner.real.healing) {
-        let at = runner.world.now();
-        runner.faults.record(&end, at);
-        runner.record_fault(&end, Applied { at, changed })?;
+    for requested in std::mem::take(&mut runner.real.requested) {
+        let fault = &requested.fault;
+        // The changes of one kind keep their order.
+        let is_behind = runner.real.requested.iter().any(|other| other.fault.kind == fault.kind);
+        if is_behind || runner.world.is_under_way(fault.kind.name, fault.is_end) {
+            runner.real.requested.push(requested);
+        } else {
+            let applied = runner.faults.record_requested(&requested, runner.world.now());
+            runner.record_fault(fault, applied)?;
+        }
     }
     Ok(())
 }
