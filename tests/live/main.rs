@@ -18,6 +18,7 @@ mod http;
 mod left;
 mod links;
 mod maelstrom;
+mod matrix;
 mod netns;
 mod nodes;
 mod objects;

@@ -9,9 +9,9 @@ use super::own_quorums::copy_of;
 use super::shell::{Shell, read_json};
 
 /// An object, its promise, and the arguments of each of its templates.
-type Offer = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
+pub(super) type Offer = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
 
-const OFFERS: [Offer; 16] = [
+pub(super) const OFFERS: [Offer; 16] = [
     ("list", "strict-serializable", &[("list_txn", "txn")]),
     ("bank", "correct", &[("transfer", "key from to amount"), ("read_balances", "key")]),
     ("mutex", "linearizable", &[("lock", "key process"), ("unlock", "key process")]),
@@ -39,7 +39,7 @@ const OFFERS: [Offer; 16] = [
 ];
 
 /// `flawed/objects.py` with these objects as `w.toml`, behind a client program or templates.
-fn store(offers: &[Offer], has_templates: bool, more: &str) -> Shell {
+pub(super) fn store(offers: &[Offer], has_templates: bool, more: &str) -> Shell {
     let mut text =
         "[server]\nstart = 'exec python3 -S -B objects.py'\nport = 8000\nin_memory = true\n"
             .to_owned();

@@ -11,6 +11,10 @@ for line in sys.stdin:
     connection.request("POST", f"/op/{request['op']}", line.encode())
     answer = connection.getresponse()
     text = answer.read().decode()
-    responses: dict[int, dict[str, object]] = {409: {"type": "fail"}, 400: {"type": "info", "error": text}}
-    response = responses.get(answer.status) or {"type": "ok", "value": json.loads(text)}
-    print(json.dumps({"id": request["id"], **response}), flush=True)
+    response: dict[str, object] = {"type": "info", "error": text}
+    if answer.status == http.HTTPStatus.OK:
+        response = {"type": "ok", "value": json.loads(text)}
+    elif answer.status == http.HTTPStatus.CONFLICT:
+        response = {"type": "fail"}
+    # Many serialisers write all fields of a struct.
+    print(json.dumps({"id": request["id"], "error": None, "value": None, **response}), flush=True)
