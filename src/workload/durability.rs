@@ -109,8 +109,10 @@ impl Workload {
     /// Whether transactions on lists or registers have an isolation level that ignores real time.
     pub(crate) fn may_read_old_versions(&self, condition: Condition) -> bool {
         let real_time = [Isolation::StrictSerializable, Isolation::StrongSnapshotIsolation];
-        matches!(self.clients.registers.object, Object::List | Object::RwRegister)
-            && matches!(condition, Condition::Isolated(level) if !real_time.contains(&level))
+        matches!(
+            self.clients.registers.object,
+            Object::List | Object::RwRegister | Object::LongFork
+        ) && matches!(condition, Condition::Isolated(level) if !real_time.contains(&level))
     }
 
     /// The simulated cluster, or the one by which `quorate explain` answers for a real system.
@@ -192,17 +194,27 @@ pub(super) fn why_untestable(workload: &Workload) -> Option<String> {
     }
     let problem = match workload.clients.registers.object {
         Object::Queue | Object::Log => return None,
-        Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister
+        Object::Register
+        | Object::Counter
+        | Object::Set
+        | Object::List
+        | Object::RwRegister
+        | Object::LongFork
             if workload.clients.final_reads =>
         {
             return None;
         }
-        Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister => {
+        Object::Register
+        | Object::Counter
+        | Object::Set
+        | Object::List
+        | Object::RwRegister
+        | Object::LongFork => {
             "only final reads can show a lost write; expected final_reads = true in [clients]"
                 .to_owned()
         }
         object => format!(
-            "durability is not checked for object = \"{}\"; expected a register, counter, set, queue, log, list or rw-register",
+            "durability is not checked for object = \"{}\"; expected a register, counter, set, queue, log, list, rw-register or long-fork",
             object.name()
         ),
     };

@@ -29,7 +29,7 @@ class Matrix:
         self.serial = asyncio.Lock()
         self.count = 0
         self.changes = 0
-        # For each key, a change that takes effect after the next one.
+        # For each key, a change that takes effect after some later ones.
         self.late: dict[object, tuple[str, Json]] = {}
         self.hidden: list[tuple[float, Json]] = []
 
@@ -38,7 +38,8 @@ class Matrix:
             number = self.store.rows["id"] = self.store.rows.get("id", 0) + 1
             return f"id-{number}"
         holder, token, _ = self.store.rows.get(fields["key"], (None, 0, 0)) if "process" in fields else (None, 0, 0)
-        if name in {"lock", "acquire", "acquire_lease"} and holder == fields["process"]:
+        # Maelstrom's messages name the client, and not its process.
+        if name in {"lock", "acquire", "acquire_lease"} and holder == fields["process"] and not sys.argv[1:]:
             return token
         return copy.deepcopy(await self.store.perform(name, copy.deepcopy(fields)))
 
@@ -58,7 +59,7 @@ class Matrix:
         self.changes += 1
         slips = self.count > SPARED and self.changes % 5 == 0
         key = fields["txn"][0][1] if "txn" in fields else fields.get("key")
-        late = self.late.pop(key, None)
+        late = self.late.pop(key, None) if slips else None
         if slips and FLAW in {"lost", "reordered"}:
             result = await self.pretend(name, fields)
         else:
