@@ -49,7 +49,7 @@ pub fn verify(
 }
 
 /// The requirements and effect of an operation.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Effect {
     /// The value that it must find.
     finds: Option<ValueId>,
@@ -206,8 +206,13 @@ impl<'a> Register<'a> {
             if others_from.is_some_and(|call| call < first_return) && holds.is_some() {
                 work.push((order.clone(), None));
             }
-            for (op, effect) in waiting() {
-                let possible = self.ops[*op as usize].call < first_return
+            let callable =
+                || waiting().filter(|(op, _)| self.ops[*op as usize].call < first_return);
+            let due = |op: &u32| (self.ops[*op as usize].ret, *op);
+            for (op, effect) in callable() {
+                // Two that do the same can swap places, so the one that returns first goes first.
+                let possible = !callable()
+                    .any(|(other, same)| same == effect && due(other) < due(op))
                     && effect.finds.is_none_or(|found| holds == Some(found))
                     && effect.avoids.is_none_or(|avoided| holds != Some(avoided));
                 if possible {

@@ -40,10 +40,9 @@ fn follows(calls: &[Call<Amount>], left: &[u32], number: i128, order: Option<&[u
         })
 }
 
-#[test]
-fn the_search_by_gaps_finds_an_order_if_and_only_if_there_is_one() {
+fn compare_with_every_order(count: u64) {
     let mut valid = 0;
-    for seed in 0..100_000 {
+    for seed in 0..count {
         let calls = history(&mut ChaCha8Rng::seed_from_u64(seed));
         let all: Vec<u32> = (0..calls.len() as u32).collect();
         let (plan, numbers) = plan(&calls).unwrap();
@@ -56,5 +55,17 @@ fn the_search_by_gaps_finds_an_order_if_and_only_if_there_is_one() {
             assert!(!follows(&calls, &all, 0, None), "seed {seed}: {calls:?}");
         }
     }
-    assert!((20_000..80_000).contains(&valid), "{valid} are valid");
+    assert!((count / 5..count * 4 / 5).contains(&valid), "{valid} are valid");
+}
+
+#[test]
+fn the_search_by_gaps_finds_an_order_if_and_only_if_there_is_one() {
+    compare_with_every_order(2_000);
+}
+
+mod slow {
+    #[test]
+    fn the_search_by_gaps_agrees_on_many_histories() {
+        super::compare_with_every_order(100_000);
+    }
 }
