@@ -150,7 +150,7 @@ fn a_broken_client_program_is_explained() {
         ("echo no such module >&2; exit 3", "client.log ends with `no such module`"),
         ("cat > /dev/null", "does it flush its output?"),
         ("echo connecting; cat", "printed `connecting`"),
-        ("read line; echo '{\"id\": 1, \"type\": \"ok\"}'; cat", "expected a field `value`"),
+        ("read line; echo '{\"id\": 1, \"type\": \"ok\"}'; cat", "without a field `value`"),
     ] {
         let shell = example("", "", "");
         shell.write("client", format!("#!/bin/sh\n{script}\n"));

@@ -128,9 +128,11 @@ impl Programs {
         })
     }
 
-    /// The error for a node that violated the protocol of its interface.
-    pub(super) fn wrong(&self, id: NodeId, what: String) -> LiveError {
-        node_error::with_log(self.name(id), what, self.all[usize::from(id)].as_ref())
+    /// Ends a node that violated the protocol of its interface, so that its log is complete. Returns the error.
+    pub(super) fn wrong(&mut self, id: NodeId, what: String) -> LiveError {
+        let mut process = self.all[usize::from(id)].take();
+        process.as_mut().map(Process::kill);
+        node_error::with_log(self.name(id), what, process.as_ref())
     }
 
     /// The error for a node that did not become ready in time.

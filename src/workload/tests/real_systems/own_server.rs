@@ -126,7 +126,7 @@ fn each_wrong_field_of_a_suite_shows_the_expected_form() {
         ("client = 'c'\nobjects = ['bank']", "as in { list = \"serializable\""),
         ("client = 'c'\nobjects.bnak = 'correct'", "bank"),
         ("client = 'c'\nobjects.list = true", "strict-serializable"),
-        ("client = 'c'\nobjects.queue = 'linearizable'", "at-least-once or nothing"),
+        ("client = 'c'\nobjects.queue = 'eventual'", "at-least-once or nothing"),
         ("client = 'c'\nobjects.register = 'regular'\npromise = 'eventual'", "one of the two"),
         (
             "client = 'c'\n[clients]\nobject = 'queue'",
