@@ -56,7 +56,10 @@ fn is_harmless((object, promise, _): Offer, flaw: &str) -> bool {
                 .contains(&object)
                 || promise == "at-least-once"
         }
-        "reordered" => object == "echo" || object == "queue" && promise != "linearizable",
+        "reordered" => {
+            ["echo", "long-fork"].contains(&object)
+                || object == "queue" && promise != "linearizable"
+        }
         // Their requests have no value that could be another one.
         "invented" => ["id-generator", "adya-g2", "causal-reverse", "lease"].contains(&object),
         "wrong-form" => ["mutex", "adya-g2"].contains(&object),

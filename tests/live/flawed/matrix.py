@@ -59,7 +59,7 @@ class Matrix:
         self.changes += 1
         slips = self.count > SPARED and self.changes % 5 == 0
         key = fields["txn"][0][1] if "txn" in fields else fields.get("key")
-        late = self.late.pop(key, None) if slips else None
+        late = self.late.pop(key, None) if slips or FLAW == "twice" else None
         if slips and FLAW in {"lost", "reordered"}:
             result = await self.pretend(name, fields)
         else:
