@@ -50,6 +50,14 @@ fn an_error_that_a_node_repeats_is_quoted_in_a_pass_and_after_a_short_outage() {
 }
 
 #[test]
+fn a_run_that_the_time_limit_cuts_short_says_what_it_saw() {
+    if is_possible() {
+        let line = "torture w.toml --nemesis none --duration 10m --time-limit 10s --seed 1";
+        assert_says(&single("", ""), line, 2, &["did not end in time. It had", "succeeded"]);
+    }
+}
+
+#[test]
 fn a_store_that_collapses_under_its_load_gets_fewer_clients() {
     if is_possible() {
         assert_says(
@@ -104,6 +112,17 @@ mod at_length {
         assert_says(&shell, "run w.toml --nemesis kill --duration 3s --seed 1", 1, &said);
         let campaign = "torture w.toml --nemesis kill --duration 3s --runs 1 --shrink-runs 0";
         assert_says(&shell, campaign, 1, &["w.unavailable.after-crash", said[1], "issue.md"]);
+    }
+
+    #[test(ignore = "takes 3 minutes")]
+    fn a_node_that_stops_serving_without_any_fault_fails() {
+        for (flaw, function) in [("gives-up", "read"), ("read-only", "write")] {
+            if is_possible() {
+                let said = format!("n1 served no {function} for");
+                let line = "run w.toml --nemesis none --duration 3s --rate 300";
+                assert_says(&single(flaw, ""), line, 1, &[&said, "without any fault"]);
+            }
+        }
     }
 
     #[test(ignore = "takes 3 minutes")]

@@ -254,6 +254,8 @@ fn of_outage(workload: &Workload, run: &Run) -> Option<Defect> {
     story.push(
         "If the store may take longer to recover, raise `restart_timeout` in [clients].".to_owned(),
     );
-    let clause = format!("{names} served no {function} for {waited} after all faults had ended");
+    let when =
+        if run.faults.is_empty() { "without any fault" } else { "after all faults had ended" };
+    let clause = format!("{names} served no {function} for {waited} {when}");
     Some(Defect::new(UNAVAILABLE, clause, story))
 }

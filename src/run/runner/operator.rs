@@ -124,7 +124,7 @@ impl<W: AnyWorld> Operator for Watched<'_, '_, W> {
 
     fn confirm_outage(&mut self, nodes: NodeSet, write: Request) -> Result<(), RunError> {
         let operation = Operation { key: write.key, action: write.action };
-        real::confirm_outage(self.runner, nodes, operation, self.watch)
+        real::confirm_outage(self.runner, nodes, &mut std::iter::repeat(operation), self.watch)
     }
 
     fn apply(&mut self, fault: &Fault) -> Result<bool, RunError> {

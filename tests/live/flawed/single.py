@@ -3,6 +3,8 @@
 - `stale`: every third read returns the first value of its key.
 - `exits`: it exits after 150 requests, with a line that begins with the date.
 - `stuck`: after a restart, it refuses every request, and logs why.
+- `gives-up`: after 300 requests, it refuses every request.
+- `read-only`: after 300 requests, it refuses every write.
 - `complains`: it logs an error at each request, and serves it.
 - `torn`: it refuses to start if it has run before.
 - `jams`: it refuses requests for a while once four are in progress.
@@ -41,7 +43,8 @@ class Store:
         if "exits" in FLAWS and self.requests == 150:
             log(f"{time.strftime('%a %b %d %H:%M:%S %Y')} fatal: no handle is left")
             os._exit(1)
-        is_stuck = "stuck" in FLAWS and HAS_RUN
+        is_tired = "gives-up" in FLAWS or ("read-only" in FLAWS and request.method != "GET")
+        is_stuck = ("stuck" in FLAWS and HAS_RUN) or (is_tired and self.requests > 300)
         if is_stuck or "complains" in FLAWS:
             log(f"ERROR cannot trim entry {self.requests}")
         if is_stuck or ("jams" in FLAWS and await self.is_jammed()):

@@ -162,8 +162,8 @@ pub(crate) fn wait_for_nodes(
     runner: &mut Runner<'_, impl AnyWorld>,
     watch: Watch<'_>,
 ) -> Result<NodeSet, RunError> {
-    // Skip this without faults, and if no operation has ever succeeded.
-    if runner.faults.is_none() || !runner.evidence.has_succeeded() {
+    let is_in_doubt = !runner.faults.is_none() || real::has_refused_last(runner);
+    if !is_in_doubt || !runner.evidence.has_succeeded() {
         return Ok(NodeSet::EMPTY);
     }
     real::begin_recovery(runner);
@@ -203,10 +203,10 @@ pub(crate) fn wait_for_nodes(
             // Errors are only an answer while some node serves, as that of a follower is.
             let unserving = if waiting.has_read() { silent } else { NodeSet::first(n) };
             let key = runner.evidence.keys.first().copied().unwrap_or(0);
-            // The check of the recovery has its own verdict.
-            if runner.workload.clients.recovery.is_none() && real::is_readable(runner, key) {
+            if real::is_readable(runner, key) {
                 let nodes = unserving.intersection(runner.evidence.served);
-                real::confirm_outage(runner, nodes, Operation { key, action: look }, watch)?;
+                let reads = &mut std::iter::repeat(Operation { key, action: look });
+                real::confirm_outage(runner, nodes, reads, watch)?;
             }
             return Ok(silent);
         }

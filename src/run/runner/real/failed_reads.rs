@@ -8,6 +8,7 @@ use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::world::World;
 
 use super::unrecorded::{back_off, invoke_unrecorded};
+use super::{begin_recovery, confirm_outage, is_readable};
 use crate::runner::{AnyWorld, RunError, Runner, Watch, ending};
 
 /// The number of keys whose readers are remembered.
@@ -76,13 +77,18 @@ pub(super) fn repeat_failed_reads(
     let Some(paths) = runner.real.read_paths.take() else { return Ok(()) };
     let (begun, limit) = (runner.world.now(), ending::longest_wait(runner));
     for (node, key) in paths.required() {
+        begin_recovery(runner);
         while let Some(error) =
             invoke_unrecorded(runner, node, Operation { key, action: Action::Read })?
         {
             let waited = runner.world.now() - begun;
             if waited >= limit || !watch(runner.progress()) {
                 runner.evidence.store.unreadable = Some((node, key, error));
-                return Ok(());
+                let keys = runner.evidence.keys.iter().copied();
+                let keys: Vec<Key> = keys.filter(|key| is_readable(runner, *key)).collect();
+                let reads = keys.into_iter().map(|key| Operation { key, action: Action::Read });
+                let nodes = NodeSet::from_iter([node]);
+                return confirm_outage(runner, nodes, &mut reads.cycle(), watch);
             }
             back_off(runner, (waited, limit), "every node to serve reads again")?;
         }

@@ -8,6 +8,7 @@ use quorate_harness::world::World;
 
 use super::inspecting::refusing_nodes;
 use super::unrecorded::{back_off, final_write, invoke_unrecorded};
+use super::{begin_recovery, confirm_outage};
 use crate::evidence::FinalWrites;
 use crate::runner::{AnyWorld, RunError, Runner, Watch, ending};
 
@@ -15,6 +16,8 @@ use crate::runner::{AnyWorld, RunError, Runner, Watch, ending};
 const KEYS_MAX: usize = 1000;
 /// Each of the keys whose last write has failed may cost a timeout at every node.
 const FAILED_KEYS_MAX: usize = 4;
+/// The number of different writes for nodes that have accepted none.
+const ATTEMPTS_MAX: usize = 100;
 
 /// Which nodes have accepted the writes of a run.
 #[derive(Debug, Clone, Default)]
@@ -73,6 +76,7 @@ pub(super) fn write_through_each_node(
     let keys: BTreeSet<Key> = paths.last_keys.into_values().chain(paths.failed_keys).collect();
     let (begun, limit) = (runner.world.now(), ending::longest_wait(runner));
     let (mut unwritten, mut result, mut attempt) = (keys.clone(), FinalWrites::default(), 0);
+    begin_recovery(runner);
     loop {
         for node in nodes.clone() {
             let mut to_write = unwritten.clone();
@@ -95,8 +99,13 @@ pub(super) fn write_through_each_node(
         result.is_complete = unwritten.is_empty() && !nodes.clone().any(is_lacking);
         result.waited = runner.world.now() - begun;
         if result.is_complete || result.waited >= limit || !watch(runner.progress()) {
+            let is_unserving = |node: &NodeId| is_lacking(*node) || result.accepting.is_empty();
+            let unserving: NodeSet = nodes.filter(is_unserving).collect();
             runner.evidence.store.final_writes = Some(result);
-            return Ok(());
+            let attempts = (attempt + 1..).zip(keys.iter().cycle()).take(ATTEMPTS_MAX);
+            let writes: Vec<_> =
+                attempts.map(|(attempt, key)| final_write(runner, *key, attempt)).collect();
+            return confirm_outage(runner, unserving, &mut writes.into_iter().cycle(), watch);
         }
         back_off(runner, (result.waited, limit), "the cluster to accept writes again")?;
     }

@@ -33,6 +33,10 @@ impl Stalls {
         (is_own && workload.clients.registers.object == Object::Register).then(Self::default)
     }
 
+    pub(super) fn has_any(&self) -> bool {
+        !self.last.is_empty()
+    }
+
     pub(super) fn add(
         &mut self,
         Worker { node, operation, .. }: Worker,

@@ -34,7 +34,7 @@ mod unrecorded;
 
 pub(super) use audit::restart_all;
 pub(super) use inspecting::{compare_replicas, must_be_intact, read_logs, refusing_nodes};
-pub(super) use lasting_outage::{begin_recovery, confirm_outage};
+pub(super) use lasting_outage::{begin_recovery, confirm_outage, has_refused_last};
 pub(super) use moments::await_cue;
 pub(super) use pacing::{ends_turns, prolong};
 pub(super) use siblings::{
@@ -359,8 +359,11 @@ pub(super) fn check_at_the_end(
         && !runner.has_stopped()
     {
         failed_reads::repeat_failed_reads(runner, watch)?;
-        audit::restart_and_read_again(runner, reads, watch)?;
-        is_down = !reads.silent_nodes.is_empty();
+        is_down = runner.evidence.store.lasting_outage.is_some();
+        if !is_down {
+            audit::restart_and_read_again(runner, reads, watch)?;
+            is_down = !reads.silent_nodes.is_empty();
+        }
     }
     if is_own && !is_down && !runner.has_stopped() {
         final_writes::write_through_each_node(runner, watch)?;

@@ -36,6 +36,11 @@ impl Outages {
         }
     }
 
+    /// Whether the last read or write of a node has failed, although it has served such operations.
+    pub(super) fn has_begun(&self) -> bool {
+        self.0.values().any(Option::is_some)
+    }
+
     /// When the latest of the outages began that still last.
     pub(super) fn since(&self) -> Option<Nanos> {
         let is_long = |streak: &&Streak| {
