@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use quorate_checker::{Assessment, Budget, Cancel, Conclusion, Event, Gap, History};
 use quorate_harness::simulator::Detail;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::time::Nanos;
+use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_harness::support::wording::counted;
 use quorate_harness::world::{LiveError, Traffic, World, WorldKind};
 use quorate_nodes::world::{ClusterSlot, Live, LiveSpec, RunPaths};
@@ -23,10 +23,16 @@ use crate::judge::gate::{Marks, Shortfall, despite_shortfall};
 use crate::judge::{Headline, Judged, Mark, Summary, gaps_of_streamed, judge, streamed, summarize};
 use crate::record::Recorder;
 use crate::runner::bounds::{Bounds, Cut};
-use crate::runner::{Progress, Run, RunError, Stage, run_with_notices, simulate_with, start_world};
+use crate::runner::{
+    Progress, Run, RunError, Stage, has_forbidden_line, run_with_notices, simulate_with,
+    start_world,
+};
 use crate::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
 use crate::timing::Timing;
 use crate::verdict::{VerdictFile, caveats_of_run};
+
+/// After the load, an impatient run searches the logs each time that it has waited so long.
+const PATIENCE: Nanos = 10 * SECOND;
 
 /// A run that is about to begin.
 pub struct Life<'r> {
@@ -47,6 +53,8 @@ pub struct Options<'r> {
     pub shortfall: Option<&'r Shortfall>,
     /// Checks the history while it is recorded, and stops at the first violation.
     pub until_violation: bool,
+    /// Does not wait long for nodes once one has logged a forbidden line. A campaign does, since that line may be accepted.
+    pub is_impatient: bool,
     /// Keeps the history out of memory, so that it is not checked at the end.
     pub record_only: bool,
     /// The limits on time and memory.
@@ -170,8 +178,9 @@ impl Life<'_> {
         history: &mut HistoryFile,
         observer: &mut dyn Observer,
     ) -> (Result<Run, RunError>, Option<Cut>) {
-        let Options { until_violation, record_only, bounds, notices, on_event, .. } =
-            &mut self.options;
+        let Options {
+            until_violation, is_impatient, record_only, bounds, notices, on_event, ..
+        } = &mut self.options;
         let mut recorder = Recorder::new(Some(history));
         if *until_violation {
             recorder = recorder.checking();
@@ -181,14 +190,23 @@ impl Life<'_> {
         } else if let Some(on_event) = on_event {
             recorder = recorder.observed_by(*on_event);
         }
-        let mut cut = None;
+        let (workload, seed) = (self.workload, self.info.seed);
+        let (mut cut, mut search_at) = (None, None);
         let watch = &mut |progress: Progress| {
+            if *is_impatient && progress.stage != Stage::Faults {
+                let due = search_at.get_or_insert(progress.now + PATIENCE);
+                if progress.now >= *due {
+                    if has_forbidden_line(workload, self.dir.path()) {
+                        return false;
+                    }
+                    *due = progress.now + PATIENCE;
+                }
+            }
             cut = cut
                 .or_else(|| bounds.as_mut()?.cut(progress))
                 .or_else(|| observer.is_out_of_time().then_some(Cut::Time(progress.stage)));
             observer.goes_on(progress) && cut.is_none()
         };
-        let (workload, seed) = (self.workload, self.info.seed);
         let run = match world {
             Some(mut world) => {
                 let run =

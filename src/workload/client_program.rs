@@ -239,6 +239,7 @@ impl Workload {
 
     /// The rule of the user that judges its history, if there is one.
     pub fn own_rule(&self) -> Option<&OwnRule> {
-        self.own_server()?.additions.rule.as_ref().filter(|_| !self.is_probe())
+        let rule = self.own_server()?.additions.rule.as_ref()?;
+        (rule.objects.contains(&self.clients.registers.object) && !self.is_probe()).then_some(rule)
     }
 }

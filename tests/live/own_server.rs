@@ -133,7 +133,7 @@ fn a_cluster_is_started_again_if_another_has_started_meanwhile() {
     let fails_once_after_another_run = "case $QUORATE_DIR in *election*) exit ;; esac
         mkdir failed || exit 0
         until [ -s torture/rows.jsonl ]; do sleep 0.1; done
-        exit 1";
+        exit 127";
     shell.write("init.sh", fails_once_after_another_run);
     let called = shell
         .quorate("torture store.toml --runs 2 --jobs 2 --duration 3s --rate 100 --nemesis none");

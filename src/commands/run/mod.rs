@@ -172,6 +172,7 @@ fn perform(
         shortfall: test.missed.as_ref().map(|(_, shortfall)| shortfall),
         slot: None,
         until_violation: args.until_violation,
+        is_impatient: true,
         record_only: args.record_only,
         bounds: Some(args.bounds(workload)),
         // Only these runs take their length from the cluster, so the user cannot know it.

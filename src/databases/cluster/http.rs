@@ -17,6 +17,8 @@ use crate::cluster::endpoint::Endpoint;
 #[derive(Debug, Default)]
 pub struct Http {
     open: Option<(SocketAddr, SendRequest<Full<Bytes>>)>,
+    /// The header `Host` for the address of the last request.
+    host: Option<(SocketAddr, HeaderValue)>,
     /// The header `Authorization` of all requests.
     authorization: Option<HeaderValue>,
 }
@@ -97,7 +99,11 @@ impl Http {
         request: Builder,
         body: String,
     ) -> Result<(Answer, HeaderMap), NoAnswer> {
-        let mut request = request.header(HOST, to.address.to_string());
+        self.host.take_if(|(address, _)| *address != to.address);
+        let (_, host) = self.host.get_or_insert_with(|| {
+            (to.address, to.address.to_string().try_into().expect("an address is ASCII"))
+        });
+        let mut request = request.header(HOST, host.clone());
         if let Some(authorization) = &self.authorization {
             request = request.header(AUTHORIZATION, authorization.clone());
         }

@@ -97,7 +97,17 @@ pub struct HttpApi {
     pub differs: Vec<ResponsePattern>,
     /// The responses to another operation that the state of its object does not allow.
     pub rejected: Vec<ResponsePattern>,
-    pub follows_redirects: bool,
+    pub redirects: Redirects,
+}
+
+/// When a client repeats its request at another node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Redirects {
+    Never,
+    /// After a status such as 307.
+    ByLocation,
+    /// Also after a definite failure whose body names a node at this JSON pointer.
+    ByBody(String),
 }
 
 /// A request with variables in its path and its body.
@@ -185,14 +195,31 @@ impl fmt::Display for ResponsePattern {
 
 /// Replaces `$NAME` and `${NAME}` by the values of these variables. Any other `$` stays.
 pub fn filled(template: &str, variables: &[(&str, String)]) -> String {
-    let (mut text, mut rest) = (String::new(), template);
+    filled_by(template, |name, text| {
+        let value = variables.iter().find(|(known, _)| *known == name);
+        value.map(|(_, value)| text.push_str(value))
+    })
+}
+
+/// The same with a function that appends the value of a variable to the text, or returns `None`.
+pub(crate) fn filled_by(
+    template: &str,
+    append: impl Fn(&str, &mut String) -> Option<()>,
+) -> String {
+    if template.is_empty() {
+        return String::new();
+    }
+    let (mut text, mut rest) = (String::with_capacity(template.len() + 32), template);
     while let Some((before, after)) = rest.split_once('$') {
         text += before;
         let in_braces = after.strip_prefix('{').and_then(|inner| inner.split_once('}'));
         let (name, behind) = in_braces.unwrap_or_else(|| variable_at(after));
-        let value = variables.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
-        text += value.map_or("$", String::as_str);
-        rest = if value.is_some() { behind } else { after };
+        rest = if append(name, &mut text).is_some() {
+            behind
+        } else {
+            text.push('$');
+            after
+        };
     }
     text + rest
 }

@@ -181,7 +181,7 @@ pub fn backup_dir(member: &Member) -> PathBuf {
     member.dir.with_extension("backup")
 }
 
-/// Runs a command that has its own process group, in the network of this thread. An error ends with its last line.
+/// Runs a command that has its own process group, in the network of this thread. An error ends with its last lines.
 pub async fn complete(mut command: Command, member: &Member, name: &str) -> Result<(), String> {
     let cannot = |error: io::Error| format!("the command `{name}` cannot run: {error}");
     let mut output = tempfile::tempfile().map_err(cannot)?;
@@ -196,23 +196,32 @@ pub async fn complete(mut command: Command, member: &Member, name: &str) -> Resu
             Some(status) => {
                 return Err(format!(
                     "the command `{name}` failed ({status}){}",
-                    last_line(&mut output, member)
+                    last_lines(&mut output, member)
                 ));
             }
         }
     }
 }
 
-/// The last line of a command's output outside a stack trace, after a colon; empty if there is none.
-fn last_line(output: &mut File, member: &Member) -> String {
+/// Whether an error of [`complete`] has a status by which the shell says that it cannot run a program. No retry helps then.
+pub fn is_missing_command(error: &str) -> bool {
+    ["failed (exit status: 126)", "failed (exit status: 127)"].iter().any(|it| error.contains(it))
+}
+
+/// The last lines of a command's output outside a stack trace, after a colon; empty if there are none.
+fn last_lines(output: &mut File, member: &Member) -> String {
+    const LINES_MAX: usize = 5;
     let mut bytes = Vec::new();
     let _ = output.rewind().and_then(|()| output.read_to_end(&mut bytes));
     if let Some(spec) = &member.access.spec {
         spec.secrets.mask().overwrite(&mut bytes);
     }
     let text = String::from_utf8_lossy(&bytes);
-    let line = text.lines().rfind(|line| !line.trim().is_empty() && !line.starts_with('\t'));
-    line.map_or_default(|line| format!(": {}", line.chars().take(200).collect::<String>()))
+    let lines = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('\t'));
+    let mut last: Vec<String> =
+        lines.rev().take(LINES_MAX).map(|line| line.trim().chars().take(200).collect()).collect();
+    last.reverse();
+    if last.is_empty() { String::new() } else { format!(": {}", last.join(" / ")) }
 }
 
 /// Runs a command about a node with each other member as `$QUORATE_VIA`, until it succeeds.

@@ -7,7 +7,10 @@ mod operations;
 mod tcp;
 pub mod templated;
 
-pub use command::{Shell, address_variables, backup_dir, complete, of_service, start_of_service};
+pub use command::{
+    Shell, address_variables, backup_dir, complete, is_missing_command, of_service,
+    start_of_service,
+};
 pub use functions::DIFFERS;
 pub use operations::{MAINTENANCE, on as run_command};
 pub use tcp::TCP;

@@ -110,6 +110,14 @@ impl Netns {
         Ok(rules.split("counter packets ").skip(1).any(|count| !count.starts_with('0')))
     }
 
+    /// Whether another node has exchanged a packet with this one. The kernel then knows its hardware address.
+    pub(crate) fn has_neighbour(&self, id: NodeId) -> io::Result<bool> {
+        let known = ip(&["-4", "-n", &self.node(id), "neighbour", "show"])?;
+        let mut addresses = known.lines().filter_map(|line| line.split(' ').next()?.parse().ok());
+        Ok(addresses
+            .any(|known: Ipv4Addr| (0..self.filter.n()).any(|other| self.address(other) == known)))
+    }
+
     fn name(&self, of: &str) -> String {
         format!("{}{of}", self.prefix)
     }

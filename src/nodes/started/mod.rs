@@ -36,6 +36,7 @@ use quorate_databases::driver::{
     capabilities,
 };
 use quorate_databases::install::release::{Build, BuildError};
+use quorate_databases::own_server::is_missing_command;
 use quorate_harness::nemesis::{FaultAction, Link, Maintenance};
 use quorate_harness::promise::Hazards;
 use quorate_harness::protocol::{NodeId, NodeSet};
@@ -440,8 +441,31 @@ impl Installed {
     }
 
     /// Sets up the cluster. On a busy machine, that can take as long as the start of a node.
-    fn prepare(&self) -> Result<(), LiveError> {
+    fn prepare(&mut self) -> Result<(), LiveError> {
         let (system, max_wait) = (self.real.system.facts().name, self.max_wait.max(CHANGE));
+        let (deadline, mut waiting) = (Instant::now() + max_wait, Waiting::begin());
+        while let Err(why) = self.try_to_prepare(max_wait)? {
+            // The user's `init` may need a leader, which the nodes have yet to elect.
+            let is_early = self.real.spec.server.is_some() && !is_missing_command(&why);
+            if !is_early || Instant::now() >= deadline {
+                return Err(LiveError::Unprepared { system, why });
+            }
+            self.failure().map_or(Ok(()), Err)?;
+            LiveError::if_interrupted(self.cancel)?;
+            waiting.tell("`init` to succeed", &why);
+            sleep(4 * ASK_EVERY);
+        }
+        let check = SettingsCheck {
+            real: &self.real,
+            cluster: &self.members.cluster(),
+            requests: &self.health_checks,
+            cancel: self.cancel,
+        };
+        check.confirm_applied(&[Scope::Servers, Scope::TestData])
+    }
+
+    /// The inner error says why the cluster has refused.
+    fn try_to_prepare(&self, max_wait: Duration) -> Result<Result<(), String>, LiveError> {
         let (starter, cluster) = (self.starter(), self.members.cluster());
         let preparation = starter.prepare(&cluster);
         let request = async move {
@@ -452,23 +476,15 @@ impl Installed {
             })
         };
         let answer = self.health_checks.answer(request, max_wait);
-        let prepared = loop {
+        loop {
             match answer.recv_timeout(ASK_EVERY) {
-                Ok(prepared) => break prepared,
+                Ok(prepared) => return Ok(prepared),
                 Err(RecvTimeoutError::Timeout) => LiveError::if_interrupted(self.cancel)?,
                 Err(RecvTimeoutError::Disconnected) => {
-                    break Err(format!("no answer after {max_wait:?}; raise --start-timeout"));
+                    return Ok(Err(format!("no answer after {max_wait:?}; raise --start-timeout")));
                 }
             }
-        };
-        prepared.map_err(|why| LiveError::Unprepared { system, why })?;
-        let check = SettingsCheck {
-            real: &self.real,
-            cluster: &self.members.cluster(),
-            requests: &self.health_checks,
-            cancel: self.cancel,
-        };
-        check.confirm_applied(&[Scope::Servers, Scope::TestData])
+        }
     }
 
     /// Sends a request to the cluster, and waits for the response.
@@ -661,6 +677,7 @@ impl Hosts for Installed {
     }
 
     fn unconfirmed(&self) -> Vec<usize> {
+        self.services.iter().for_each(|service| service.look_for_users(&self.netns));
         self.unconfirmed.iter().copied().chain(self.confirmations.unconfirmed()).collect()
     }
 

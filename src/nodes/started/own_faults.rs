@@ -13,7 +13,7 @@ use quorate_harness::world::{LiveError, each};
 use quorate_platform::process::Process;
 
 use super::Installed;
-use super::confirmation::Flag;
+use super::confirmation::{Flag, Proof};
 use crate::hosts::Hosts as _;
 
 /// The time limit of one command.
@@ -95,6 +95,10 @@ impl Installed {
             return Ok(false);
         };
         let service = &mut self.services[place];
+        if is_on && matches!(kind.effect, OwnEffect::Kill(_) | OwnEffect::Pause(_)) {
+            service.look_for_users(&self.netns);
+            self.confirmations.expect(Proof::Flag(service.is_used.clone()));
+        }
         match (kind.effect, is_on) {
             (OwnEffect::Kill(_), true) => Ok(service.kill()),
             (OwnEffect::Kill(_), false) => self.launch_service(place),

@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use quorate_databases::cluster::own_server::{SharedService, command_of};
 use quorate_databases::driver::{Cluster, Member};
-use quorate_databases::own_server::{complete, of_service, start_of_service};
+use quorate_databases::own_server::{complete, is_missing_command, of_service, start_of_service};
 use quorate_harness::nemesis::Link;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::world::LiveError;
 use quorate_platform::process::Process;
 use tokio::net::TcpStream;
 
+use super::confirmation::Flag;
 use super::{COMMAND_MAX, Installed, hosts};
 use crate::clients::first_requests::{unprepared, wait_for};
 use crate::hosts::{LOGS, make_dir};
@@ -25,6 +26,8 @@ pub(super) struct Shared {
     id: NodeId,
     /// `None` while it is down.
     pub(super) process: Option<Process>,
+    /// Whether a node has talked to it. Otherwise its faults test nothing.
+    pub(super) is_used: Flag,
 }
 
 impl Shared {
@@ -34,7 +37,7 @@ impl Shared {
             let (name, dir) = ((*name).to_owned(), node.dir.with_file_name(name));
             let member =
                 Member { name, ip: netns.address(id), dir, port: Some(*port), ..node.clone() };
-            Self { member, id, process: None }
+            Self { member, id, process: None, is_used: Flag::default() }
         };
         (cluster.nodes.len() as NodeId..).zip(services).map(service).collect()
     }
@@ -42,6 +45,13 @@ impl Shared {
     /// False if it was down.
     pub(super) fn kill(&mut self) -> bool {
         self.process.take().is_some_and(|mut process| process.kill())
+    }
+
+    /// The kernel may forget a neighbour after a minute, so this is asked at each fault, and at the end.
+    pub(super) fn look_for_users(&self, netns: &Netns) {
+        if !self.is_used.is_set() && netns.has_neighbour(self.id).unwrap_or(false) {
+            self.is_used.set();
+        }
     }
 
     /// The links between it and these nodes.
@@ -67,18 +77,26 @@ impl Installed {
                     ))
                 },
             )?;
-            if let Some(init) = of_service(&self.cluster, &service, "init") {
-                let name = command_of("services", &service.name, "init");
+            let name = command_of("services", &service.name, "init");
+            wait_for(&format!("`{name}` to succeed"), (self.max_wait, self.cancel), || {
+                self.look_after_services()?;
+                let Some(init) = of_service(&self.cluster, &service, "init") else {
+                    return Ok(Ok(()));
+                };
+                let service = service.clone();
                 let done = async move { complete(init, &service, name).await };
-                self.ask(Box::pin(done), self.max_wait).map_err(unprepared)?;
-            }
+                match self.ask(Box::pin(done), self.max_wait) {
+                    Err(why) if is_missing_command(&why) => Err(unprepared(why)),
+                    result => Ok(result),
+                }
+            })?;
         }
         Ok(())
     }
 
     /// False if it runs already.
     pub(super) fn launch_service(&mut self, place: usize) -> Result<bool, LiveError> {
-        let Shared { member, id, process } = &mut self.services[place];
+        let Shared { member, id, process, .. } = &mut self.services[place];
         if process.is_some() {
             return Ok(false);
         }

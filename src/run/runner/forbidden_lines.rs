@@ -22,22 +22,31 @@ const AFTER: usize = 6;
 impl Run {
     /// Adds what the logs in the directory of the run have, from the first start of each node on.
     pub(crate) fn search_logs(&mut self, workload: &Workload, dir: &Path) {
-        let Some(server) = workload.own_server().filter(|server| server.additions.forbids_lines())
-        else {
-            return;
-        };
-        let mut found = BTreeMap::new();
-        for id in 0..workload.config.n {
-            let node = file_name(&workload.node_names, id);
-            let searched = try_lines(&dir.join(LOGS).join(format!("{node}.log")))
-                .and_then(|log| search(&server.additions, &node, log, &mut found));
-            if let Err(error) = searched {
-                self.evidence.unread_log =
-                    Some(format!("the log of {node} cannot be read: {error}"));
-            }
-        }
-        self.evidence.forbidden_lines = found.into_values().collect();
+        (self.evidence.forbidden_lines, self.evidence.unread_log) = forbidden_lines(workload, dir);
     }
+}
+
+/// Whether a node has logged a forbidden line so far.
+pub(crate) fn has_forbidden_line(workload: &Workload, dir: &Path) -> bool {
+    !forbidden_lines(workload, dir).0.is_empty()
+}
+
+/// The first line of each pattern, and why a log could not be read.
+fn forbidden_lines(workload: &Workload, dir: &Path) -> (Vec<ForbiddenLine>, Option<String>) {
+    let Some(server) = workload.own_server().filter(|server| server.additions.forbids_lines())
+    else {
+        return (Vec::new(), None);
+    };
+    let (mut found, mut problem) = (BTreeMap::new(), None);
+    for id in 0..workload.config.n {
+        let node = file_name(&workload.node_names, id);
+        let searched = try_lines(&dir.join(LOGS).join(format!("{node}.log")))
+            .and_then(|log| search(&server.additions, &node, log, &mut found));
+        if let Err(error) = searched {
+            problem = Some(format!("the log of {node} cannot be read: {error}"));
+        }
+    }
+    (found.into_values().collect(), problem)
 }
 
 /// Adds the matches in one log to `found`, which has the first one of each pattern, by its place.

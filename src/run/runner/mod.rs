@@ -43,6 +43,7 @@ mod written_once;
 
 pub(super) use ending::break_off;
 pub use ending::{FinalReads, Recovery};
+pub(crate) use forbidden_lines::has_forbidden_line;
 pub use load::{
     Ended, FirstValues, Load, LostWrites, Observed, Routing, Served, Stall, count_lost_writes,
     offer, preload,

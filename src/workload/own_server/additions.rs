@@ -199,10 +199,11 @@ fn rule(file: &File) -> Resolved<Option<OwnRule>> {
         #[serde(default)]
         final_operations: Vec<String>,
         timeout: Option<String>,
+        object: Option<String>,
     }
     let Some(given) = file.get::<toml::Value>("server.rule")? else { return Ok(None) };
     let wrong = |problem: String| wrong(file, "rule", problem);
-    let Raw { command, operations, final_operations, timeout } = typed(&given.value)
+    let Raw { command, operations, final_operations, timeout, object } = typed(&given.value)
         .map_err(|problem| wrong(format!("{problem}. The form is {RULE_FORM}")))?;
     let timeout = timeout
         .map(|text| parse_duration(&text))
@@ -238,5 +239,13 @@ fn rule(file: &File) -> Resolved<Option<OwnRule>> {
         }
     }
     let timeout = timeout.map_or(RULE_TIMEOUT, Duration::from_nanos);
-    Ok(Some(OwnRule { command, timeout, operations: names, drawn: operations.len() }))
+    let is_named = |one: &Object| object.as_ref().is_none_or(|name| name == one.name());
+    let objects: Vec<Object> = Object::ALL.into_iter().filter(is_named).collect();
+    if objects.is_empty() {
+        let name = object.unwrap_or_default();
+        return Err(wrong(format!(
+            "`object`: found \"{name}\"; expected one such as \"register\""
+        )));
+    }
+    Ok(Some(OwnRule { command, timeout, operations: names, drawn: operations.len(), objects }))
 }

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use hyper::header::{HeaderName, HeaderValue};
 use hyper::{Method, Uri};
 use quorate_databases::cluster::own_server::{
-    HttpApi, NamedSettings, RequestTemplate, ResponsePattern, filled, variable_of, variables_in,
+    HttpApi, NamedSettings, Redirects, RequestTemplate, ResponsePattern, filled, variable_of,
+    variables_in,
 };
 use quorate_databases::cluster::secrets::Secrets;
 use quorate_databases::cluster::spec::ClusterSpec;
@@ -32,7 +33,7 @@ struct Raw {
     missing: Option<Vec<toml::Value>>,
     differs: Option<Vec<toml::Value>>,
     rejected: Option<Vec<toml::Value>>,
-    redirects: Option<bool>,
+    redirects: Option<toml::Value>,
     #[serde(flatten)]
     templates: BTreeMap<String, toml::Value>,
 }
@@ -305,6 +306,18 @@ fn checked(
     if !has(functions::CAS) && (has(functions::CREATE) || raw.differs.is_some()) {
         return Err("`create` and `differs` have no effect without `cas`".to_owned());
     }
+    let redirects = match raw.redirects {
+        None | Some(toml::Value::Boolean(true)) => Redirects::ByLocation,
+        Some(toml::Value::Boolean(false)) => Redirects::Never,
+        Some(toml::Value::String(pointer)) if pointer.starts_with('/') => {
+            Redirects::ByBody(pointer)
+        }
+        Some(other) => {
+            return Err(format!(
+                "`redirects`: found {other}; expected true, false, or a JSON pointer such as \"/leader\""
+            ));
+        }
+    };
     Ok(HttpApi {
         templates,
         headers,
@@ -315,7 +328,7 @@ fn checked(
         missing: listed("missing", raw.missing, &[404])?,
         differs: listed("differs", raw.differs, &[412])?,
         rejected: listed("rejected", raw.rejected, &[409])?,
-        follows_redirects: raw.redirects.unwrap_or(true),
+        redirects,
     })
 }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use quorate_harness::nemesis::FaultKind;
+use quorate_harness::protocol::Object;
 use regex::Regex;
 
 use crate::interned;
@@ -36,6 +37,8 @@ pub struct OwnRule {
     pub operations: Vec<&'static str>,
     /// The number of those that clients draw.
     pub drawn: usize,
+    /// The objects in whose runs it judges.
+    pub objects: Vec<Object>,
 }
 
 /// The name of a command of a service or a fault, such as `faults.split.start`.

@@ -36,6 +36,9 @@ pub(super) fn in_header(context: &Json) -> String {
 }
 
 pub(super) fn in_path(context: &Json) -> String {
+    if let Some(number) = context.as_i64() {
+        return number.to_string();
+    }
     let mut encoded = String::new();
     for byte in in_header(context).bytes() {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {

@@ -1,5 +1,6 @@
 //! The client of a server whose HTTP requests the workload gives as templates.
 
+use std::fmt::Write as _;
 use std::sync::Arc;
 
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue, LOCATION};
@@ -11,7 +12,10 @@ use quorate_harness::protocol::promise::Condition;
 use serde_json::Value as Json;
 
 use crate::cluster::http::{Http, NoAnswer};
-use crate::cluster::own_server::{HttpApi, RequestTemplate, ResponsePattern, filled, variables_in};
+use crate::cluster::own_server::{
+    HttpApi, Redirects, RequestTemplate, ResponsePattern, filled_by, variables_in,
+};
+use crate::cluster::secrets::Secrets;
 use crate::cluster::spec::ClusterSpec;
 use crate::driver::{AnyClient, Cluster, Member};
 use crate::own_server::DIFFERS;
@@ -60,28 +64,22 @@ impl Templated {
     ) -> Result<Response, NoAnswer> {
         let context = (operation.action != Action::Read).then_some(self.context.take());
         let context = context.unwrap_or_default();
-        let secrets = self.cluster.spec().secrets.variables();
-        let secrets: Vec<_> = secrets.map(|(name, value)| (name, value.to_owned())).collect();
-        let of_client = [&self.settings[..], &[("PROCESS", process.to_string())]].concat();
-        let fill = |template: &str,
-                    first: &[(&str, String)],
-                    arguments: fn(&Json) -> String,
-                    context: String| {
-            let arguments = variables(message, arguments);
-            let context = [("CONTEXT", context)];
-            filled(template, &[first, &arguments, &of_client, &context, &secrets].concat())
+        let values = Values {
+            message,
+            process,
+            settings: &self.settings,
+            secrets: &self.cluster.spec().secrets,
         };
-        let mut path = fill(&template.path, &[], context::in_path, context::in_path(&context));
-        let body = context::in_body(&context, &template.body);
-        let body = fill(&template.body, &[], Json::to_string, body);
+        let mut path =
+            values.fill(&template.path, context::in_path, &|| context::in_path(&context));
+        let in_body = || context::in_body(&context, &template.body);
+        let body = values.fill(&template.body, Json::to_string, &in_body);
         for _ in 0..=REDIRECTS_MAX {
             let mut request = HttpRequest::builder().method(template.method.clone()).uri(&path);
             for (name, value) in &self.api.headers {
                 if !context.is_null() || variables_in(value).all(|name| name != "CONTEXT") {
-                    let context = context::in_header(&context);
-                    // In this header, `$TOKEN` is the secret even if the operation has a fencing token.
-                    let first = if AUTHORIZATION == name.as_str() { &secrets[..] } else { &[] };
-                    request = request.header(name, fill(value, first, Json::to_string, context));
+                    let is_login = AUTHORIZATION == name.as_str();
+                    request = request.header(name, values.fill_header(value, is_login, &context));
                 }
             }
             let has_type = request.headers_ref().is_some_and(|all| all.contains_key(CONTENT_TYPE));
@@ -92,37 +90,34 @@ impl Templated {
             let connection = &mut self.connections[usize::from(node)];
             let (answer, headers) = connection.exchange(server, request, body.clone()).await?;
             // A server may quote the token that it refuses.
-            let said =
-                self.cluster.spec().secrets.mask().text(&String::from_utf8_lossy(&answer.body));
+            let said = values.secrets.mask().text(&String::from_utf8_lossy(&answer.body));
             let location = headers.get(LOCATION).and_then(|location| location.to_str().ok());
             // After 303, the request has been carried out.
-            let Some(location) =
+            let target = if let Some(location) =
                 location.filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
-            else {
-                let response = meaning(
-                    &self.api,
-                    self.cluster.spec(),
-                    (operation, message),
-                    answer.status,
-                    &said,
-                );
-                return Ok(self.keep_context(response, &headers, &said));
-            };
-            match self.target(node, location) {
-                _ if !self.api.follows_redirects => break,
-                Some(target) => {
-                    if target.0 != node {
-                        let _ = self.cluster.spec().observed.was_redirected.set(());
-                    }
-                    (node, path) = target;
+            {
+                if self.api.redirects == Redirects::Never {
+                    break;
                 }
-                None => {
+                let Some(target) = self.target(node, location) else {
                     let text = format!("{} to {location}, which is no node", answer.status);
                     return Ok(Response::Error(
                         self.cluster.spec().meaning(&KnownError::UNKNOWN, &text),
                     ));
+                };
+                target
+            } else {
+                let spec = self.cluster.spec();
+                let response = meaning(&self.api, spec, (operation, message), answer.status, &said);
+                match self.leader_in(&response, &said).filter(|leader| *leader != node) {
+                    Some(leader) => (leader, path),
+                    None => return Ok(self.keep_context(response, &headers, &said)),
                 }
+            };
+            if target.0 != node {
+                let _ = self.cluster.spec().observed.was_redirected.set(());
             }
+            (node, path) = target;
         }
         Ok(Response::error(&REDIRECTED))
     }
@@ -143,6 +138,23 @@ impl Templated {
             }
         }
         response
+    }
+
+    /// The node that a response names. Unless the request has failed for certain, repeating it could apply it twice.
+    fn leader_in(&self, response: &Response, body: &str) -> Option<NodeId> {
+        let (Redirects::ByBody(pointer), Response::Error(error)) = (&self.api.redirects, response)
+        else {
+            return None;
+        };
+        let named = context::in_header(serde_json::from_str::<Json>(body).ok()?.pointer(pointer)?);
+        let host = named.rsplit("//").next()?.split([':', '/']).next()?;
+        let is_named = |id: &NodeId| {
+            let member = self.cluster.node(*id);
+            [member.name.clone(), member.ip.to_string(), (id + 1).to_string()]
+                .iter()
+                .any(|name| name == host)
+        };
+        self.cluster.ids().find(is_named).filter(|_| error.is_definite())
     }
 
     /// The node and the path of a redirect; `None` if it leads out of the cluster.
@@ -183,14 +195,63 @@ impl Client for Templated {
     }
 }
 
-/// The arguments of an operation by their names in templates, each as `text` writes it.
-fn variables(message: &Message, text: fn(&Json) -> String) -> Vec<(&'static str, String)> {
+/// What the variables of one request stand for.
+struct Values<'a> {
+    message: &'a Message,
+    process: u32,
+    settings: &'a [(&'static str, String)],
+    secrets: &'a Secrets,
+}
+
+impl Values<'_> {
+    /// `argument` writes an argument of the operation.
+    fn fill(
+        &self,
+        template: &str,
+        argument: fn(&Json) -> String,
+        context: &dyn Fn() -> String,
+    ) -> String {
+        filled_by(template, |name, text| self.append(name, text, argument, context))
+    }
+
+    /// In a login, `$TOKEN` is the secret even if the operation has a fencing token.
+    fn fill_header(&self, template: &str, is_login: bool, context: &Json) -> String {
+        filled_by(template, |name, text| match self.secret(name).filter(|_| is_login) {
+            Some(secret) => text.write_str(secret).ok(),
+            None => self.append(name, text, Json::to_string, &|| context::in_header(context)),
+        })
+    }
+
+    fn append(
+        &self,
+        name: &str,
+        text: &mut String,
+        argument: fn(&Json) -> String,
+        context: &dyn Fn() -> String,
+    ) -> Option<()> {
+        let setting = || self.settings.iter().find(|(known, _)| *known == name);
+        match (argument_of(self.message, name), name) {
+            (Some(value), _) => text.write_str(&argument(value)),
+            (None, "PROCESS") => write!(text, "{}", self.process),
+            (None, "CONTEXT") => text.write_str(&context()),
+            _ => {
+                text.write_str(setting().map(|(_, it)| it.as_str()).or_else(|| self.secret(name))?)
+            }
+        }
+        .ok()
+    }
+
+    fn secret(&self, name: &str) -> Option<&str> {
+        self.secrets.variables().find(|(known, _)| *known == name).map(|(_, value)| value)
+    }
+}
+
+/// The argument of an operation that a template names in capitals.
+fn argument_of<'m>(message: &'m Message, variable: &str) -> Option<&'m Json> {
     const NAMES: [&str; 10] =
         ["KEY", "VALUE", "EXPECTED", "TXN", "FROM", "TO", "AMOUNT", "OFFSET", "TOKEN", "ROW"];
-    let variable = |(argument, value): &(&str, Json)| {
-        Some((NAMES.into_iter().find(|name| name.eq_ignore_ascii_case(argument))?, text(value)))
-    };
-    message.arguments.iter().filter_map(variable).collect()
+    let mut all = message.arguments.iter().filter(|_| NAMES.contains(&variable));
+    all.find(|(name, _)| name.eq_ignore_ascii_case(variable)).map(|(_, value)| value)
 }
 
 /// Interprets a response. Whatever the workload does not explain has an unknown outcome.
@@ -215,7 +276,7 @@ pub fn meaning(
     let at = |pointer: &String| {
         context::select(
             &serde_json::from_str(body).ok()?,
-            &filled(pointer, &variables(message, Json::to_string)),
+            &filled_by(pointer, |name, text| write!(text, "{}", argument_of(message, name)?).ok()),
         )
     };
     let siblings = api.siblings.as_ref().and_then(at);
