@@ -152,10 +152,10 @@ fn night(args: &TortureArgs, torture: &mut Torture, nights: &Nights) -> Result<E
             return Ok(ci.show_reply(*output, "torture", reply, &|line| after_obstacle(&line))?);
         }
     }
+    torture.end_by_default(&tests);
     if args.target.dry_run {
         return torture.dry_run(&tests, &print).map(|()| Exit::AsExpected);
     }
-    torture.end_by_default(&tests);
     let (mut reported, _lock) = torture.night(&tests, nights)?;
     // In an archive, a night that has reached its time limit is finished.
     let can_continue =

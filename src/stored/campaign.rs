@@ -20,8 +20,8 @@ pub const MANIFEST: Format = Format {
 /// `schedules.json`.
 pub const SCHEDULES: Format = Format {
     name: "the schedules of a campaign",
-    version: 3,
-    earlier: &[(1, unchanged), (2, forget_confirmations)],
+    version: 4,
+    earlier: &[(1, unchanged), (2, forget_confirmations), (3, unchanged)],
 };
 
 /// How often runs detect each mutant.

@@ -94,7 +94,7 @@ mod slow {
             shell.quorate("torture raft.toml --time-limit 90s --duration 5m --jobs 1").ends(2);
         let text = called.out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("no run with random faults has ended"), "{called:#?}");
-        assert!(text.contains("did not end in time: torture/runs/2"), "{called:#?}");
+        assert!(text.contains("The run in torture/runs/2 did not end in time"), "{called:#?}");
     }
 
     #[test]

@@ -86,7 +86,9 @@ mod at_length {
     fn a_campaign_of_two_minutes_finds_each_flaw_with_an_experiment_and_accuses_no_correct_store() {
         for (store, flaw, _) in CASES.into_iter().filter(|_| is_possible()) {
             let shell = copy_of("tests/live/flawed");
-            let line = format!("torture {store}.toml --time-limit 2m --shrink-runs 0 --fail-fast");
+            let line = format!(
+                "torture {store}.toml --time-limit 2m --shrink-runs 0 --fail-fast --seed 1"
+            );
             let output = shell.command(&line).env("QUORATE_FLAW", flaw).output().unwrap();
             assert_eq!(output.status.code(), Some((flaw != "none").into()), "{flaw}: {output:?}");
             let first =

@@ -197,6 +197,33 @@ fn a_fault_of_the_file_reveals_lost_writes_and_a_forbidden_line_has_its_context(
 }
 
 #[test]
+fn a_fault_on_a_service_that_no_node_uses_has_tested_nothing() {
+    if !is_possible() {
+        return;
+    }
+    let service = "services.idle = { start = 'exec python3 -S -B objects.py', port = 9000 }";
+    // Its `init` only succeeds at the second attempt.
+    let shell = store(&OFFERS[..1], true, &format!("{service}\ninit = '! mkdir tried'"));
+    let text = fs::read_to_string(shell.path("w.toml")).expect("it was written");
+    for fault in ["kill-idle", "pause-idle"] {
+        let nemesis =
+            format!("[[nemesis]]\nfault = '{fault}'\ninterval = '200ms'\nduration = '200ms'");
+        shell.write("w.toml", format!("{text}rate = 300\n{nemesis}"));
+        with_flaw(&shell, "none", "run w.toml --seed 1", 2, &["no node talked to it"]);
+    }
+}
+
+#[test]
+fn a_dry_run_has_each_object_and_each_fault_of_the_file_first() {
+    let shell = store(&OFFERS, false, "faults.split.start = 'true'");
+    let plan = with_flaw(&shell, "none", "torture w.toml --dry-run", 0, &[", under split"]);
+    let first = plan.split("first runs").nth(1).and_then(|rest| rest.split("later runs").next());
+    let words: Vec<&str> = first.expect("it has first runs").split([' ', ',']).collect();
+    assert!(OFFERS.iter().all(|(object, ..)| words.contains(object)), "{plan}");
+    assert!(!shell.path("torture").exists());
+}
+
+#[test]
 fn what_commands_put_into_the_background_lasts_through_the_run_and_never_longer() {
     if !is_possible() {
         return;

@@ -163,6 +163,14 @@ impl Row {
         Self { assessment: Some(assessment), ..self }
     }
 
+    /// The same run, if its findings may not be the fault of the store. It then neither fails nor lets its campaign pass.
+    pub(super) fn doubted(self, why: String) -> Self {
+        let mut assessment = Assessment::default();
+        assessment.add_undecided(why);
+        Self { found: Vec::new(), expected: None, faults_before: BTreeMap::new(), ..self }
+            .assessed(assessment)
+    }
+
     /// The same run with the figures that were taken before its check, and with its lost writes.
     pub(super) fn with_impact(mut self, impact: Impact) -> Self {
         if let Some(known) = self.circumstances.as_mut().filter(|_| !impact.is_empty()) {

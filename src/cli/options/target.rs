@@ -39,7 +39,7 @@ pub(in crate::cli) struct TargetArgs {
     /// Fail if clients of a cluster that already runs go longer than this without a successful read, or write.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_downtime: Option<Nanos>,
-    /// With --connect: print what would be done, and fail if that would be refused. It writes nothing.
+    /// Print what would be done, and fail if that would be refused. It writes nothing. `run` needs --connect for it.
     #[arg(long)]
     pub(in crate::cli) dry_run: bool,
     /// How to inject faults into a cluster that already runs: docker, podman, systemd or chaos-mesh. A workload file can

@@ -12,8 +12,8 @@ use quorate_harness::support::escape::{shell_path, shell_word};
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::warnings;
 use quorate_output::report::{
-    NightReport, Required, campaign_facts, campaign_json, episodes_facts, groups_facts,
-    near_misses_facts, scope_facts,
+    NightReport, Required, campaign_facts, campaign_json, cut_off_facts, episodes_facts,
+    groups_facts, near_misses_facts, scope_facts,
 };
 use quorate_output::view;
 use quorate_run::answer::{Answer, Facts, Next, PUBLISHED, Rank};
@@ -227,6 +227,7 @@ impl Outcome {
                     &scope,
                 );
             }
+            of_real_runs.append(cut_off_facts(&real::CutOff::all(&self.store, &rows)));
             of_real_runs.append(episodes_facts(&episodes));
             of_real_runs.append(near_misses_facts(misses));
         }

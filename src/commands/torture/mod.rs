@@ -1,5 +1,6 @@
 //! `quorate torture`: many runs of one or more requests.
 
+mod outline;
 mod seeds;
 mod store;
 mod trials;
@@ -236,7 +237,11 @@ impl Torture {
         let plan = self.plan(self.workloads(tests).0)?;
         for mut workload in plan.workloads.clone() {
             workload.clients.time_limit = self.run_time.unwrap_or(workload.clients.time_limit);
-            dry_run(&workload, most_runs(self, &plan, &workload), print)?;
+            if workload.existing().is_some() {
+                dry_run(&workload, most_runs(self, &plan, &workload), print)?;
+            } else {
+                print(&outline::text(&plan, &workload, self.time, &self.choices(""))?)?;
+            }
         }
         Ok(())
     }
@@ -251,11 +256,11 @@ impl Torture {
         self.fail_fast && tally.groups.iter().any(|group| group.is_failure)
     }
 
-    fn choices(&self, about: &About) -> Choices {
+    fn choices(&self, label: &str) -> Choices {
         Choices {
             activities: self.activity.clone(),
             has_one_cluster: self.jobs == Some(1),
-            label: about.label.clone(),
+            label: label.to_owned(),
         }
     }
 
@@ -338,7 +343,7 @@ fn night(args: &Torture, tests: &[Resolved], nights: &Nights) -> Result<(Reporte
     }
 
     let trials =
-        Trials { args, plan: &plan, real, choices: args.choices(&about), interrupt, begun };
+        Trials { args, plan: &plan, real, choices: args.choices(&about.label), interrupt, begun };
     if args.shard.number == 1 {
         suite.add_archive(nights, &plan)?;
         trials.run_regression_tests(&mut suite, &dir)?;

@@ -1,6 +1,6 @@
 //! The result of a campaign as facts and as JSON.
 
-use quorate_campaigns::torture::real::{EpisodeCoverage, NearMisses, Scope};
+use quorate_campaigns::torture::real::{CutOff, EpisodeCoverage, NearMisses, Scope};
 use quorate_campaigns::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped};
 use quorate_harness::promise::Condition;
 use quorate_harness::support::escape;
@@ -8,7 +8,7 @@ use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::{all_of, plural, some_of};
 use quorate_run::answer::{Facts, NOT_TESTED, Rank};
 use quorate_run::judge::{Headline, Mark};
-use quorate_run::verdict::Tested;
+use quorate_run::verdict::{Tested, VerdictFile};
 use quorate_workload::{Expectation, Workload};
 use serde_json::{Value as Json, json};
 
@@ -166,11 +166,6 @@ pub fn scope_facts(workload: &Workload, version: Option<&str>, scope: &Scope) ->
     let expected = if expects_more { "linearizability, and the guarantee of " } else { "" };
     facts.entry(Rank::Decides, "checked", &format!("{expected}{}", guarantees.join(", ")));
     facts.entry(Rank::Background, "audited", &counted(scope.audited, "run"));
-    if let [first, others @ ..] = &scope.cut_off[..] {
-        let runs = format!("{} that did not end in time", counted(others.len() as u64 + 1, "run"));
-        let example = if others.is_empty() { ":" } else { ", such as" };
-        facts.entry(Rank::Weakens, "not counted", &format!("{runs}{example} {}", first.display()));
-    }
     let (used, unused): (Vec<_>, Vec<_>) = scope.offered.iter().partition(|(_, runs)| **runs > 0);
     let used: Vec<String> = used.into_iter().map(|(name, runs)| in_runs(name, runs)).collect();
     facts.entry(Rank::Decides, "with", &used.join(", "));
@@ -187,6 +182,27 @@ pub fn scope_facts(workload: &Workload, version: Option<&str>, scope: &Scope) ->
             "{templates} so far, in {sequences} with each other, with roles and with faults"
         );
         facts.entry(Rank::Background, "logged", &text);
+    }
+    facts
+}
+
+/// What the runs saw that did not end in time.
+pub fn cut_off_facts(runs: &[CutOff]) -> Facts {
+    let mut facts = Facts::default();
+    for CutOff { dir, verdict } in runs {
+        let seen = verdict.as_ref().map_or_default(|VerdictFile { evidence, .. }| {
+            let outcomes = || evidence.outcomes.values();
+            let all = outcomes().map(|count| count.ok + count.fail + count.info).sum();
+            let ok: u64 = outcomes().map(|count| count.ok).sum();
+            let faults = Some(evidence.faults_in_words()).filter(|words| !words.is_empty());
+            format!(
+                " It had {}, of which {ok} succeeded, and {}. Nothing failed until then.",
+                counted(all, "operation"),
+                faults.as_deref().unwrap_or("no fault")
+            )
+        });
+        let text = format!("The run in {} did not end in time.{seen}", dir.display());
+        facts.entry(Rank::Weakens, "not counted", &text);
     }
     facts
 }

@@ -35,7 +35,8 @@ mod text;
 pub use crate::view::layout::{command_entry, entry, entry_at, set_columns, set_words, wrap};
 pub use calibration::{calibrated, calibrated_json, detection_power};
 pub use campaign::{
-    campaign_facts, campaign_json, episodes_facts, groups_facts, near_misses_facts, scope_facts,
+    campaign_facts, campaign_json, cut_off_facts, episodes_facts, groups_facts, near_misses_facts,
+    scope_facts,
 };
 pub use compare::{ComparisonReport, HDR_HEADER, PageHead, hdr_lines};
 pub use context::{Contexts, last_faults};

@@ -75,6 +75,9 @@ pub(super) struct Corpus {
     /// The latest sizes that a probe has measured and passed with. Versions 1 and 2 have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) quorums: Option<KnownQuorums>,
+    /// By experiment of the probe, when it last ended, in seconds since 1970. Versions 1 to 3 have none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) probed: BTreeMap<String, u64>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -179,6 +182,10 @@ pub fn pass_on_schedules(from: &Path, to: &Path) -> Result<()> {
         corpus.episodes.merge(new.episodes);
         corpus.quorums =
             corpus.quorums.take().into_iter().chain(new.quorums).max_by_key(|known| known.at);
+        for (experiment, at) in new.probed {
+            let latest = corpus.probed.entry(experiment).or_default();
+            *latest = at.max(*latest);
+        }
         new.kept.into_iter().for_each(|kept| corpus.keep(kept));
     }
     all.save(to)

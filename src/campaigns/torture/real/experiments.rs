@@ -9,12 +9,14 @@ use anyhow::{Context as _, Result};
 use quorate_checker::Conclusion;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::without_numbers;
+use quorate_harness::support::warnings::warn;
 use quorate_run::judge::NODE_FAILURE;
 use quorate_run::probe::experiments::{Experiment, MeasuredQuorums, UNFINISHED};
 use quorate_run::store::{FAILURE, replace, workload_file};
 use quorate_run::support::side_by_side;
 use quorate_workload::{Caveats, Workload};
 
+use super::company::Company;
 use super::{Finished, ISSUE, LiveCampaign, WORKLOAD};
 use crate::torture::Row;
 use crate::torture::caveats::UNFINISHED_EXPERIMENTS;
@@ -61,14 +63,14 @@ impl Unplaced {
 
 impl LiveCampaign {
     /// Returns the runs that need a place, of which the first also stands for all experiments that have passed. There are
-    /// none if the campaign was cancelled before any had ended. `dir` is the folder of the trial of the `whole` probe.
+    /// none if the campaign was cancelled before any had ended. Also returns the experiments that have ended. `dir` is the
+    /// folder of the trial of the `whole` probe.
     pub(super) fn run_experiments(
         &self,
-        whole: &Workload,
-        experiments: &[ExperimentRun],
-        seed: Seed,
-        dir: &Path,
-    ) -> Result<Vec<Unplaced>> {
+        (whole, experiments): (&Workload, &[ExperimentRun]),
+        (seed, dir): (Seed, &Path),
+        company: &Company,
+    ) -> Result<(Vec<Unplaced>, Vec<Experiment>)> {
         let dir_of =
             |run: &ExperimentRun| dir.with_file_name(format!("{seed}-{}", run.experiment.name()));
         let work = |run: &ExperimentRun, on_start: &dyn Fn()| {
@@ -78,7 +80,16 @@ impl LiveCampaign {
         let last_start = Instant::now() + Duration::from_nanos(whole.clients.time_limit);
         let goes_on =
             |_: &[&ExperimentRun]| !self.cancel.is_requested() && Instant::now() < last_start;
-        let results = side_by_side::start_each(experiments, usize::MAX, &work, &goes_on);
+        let mut results = company
+            .beside_others(|| side_by_side::start_each(experiments, usize::MAX, &work, &goes_on));
+        if whole.own_server().is_some() {
+            self.repeat_failures_alone(
+                experiments.iter().zip(&mut results),
+                company,
+                &dir_of,
+                seed,
+            )?;
+        }
 
         let (mut failed, mut others, mut untested) =
             (Vec::<Unplaced>::new(), Vec::new(), Vec::new());
@@ -130,7 +141,46 @@ impl LiveCampaign {
         for run in experiments.iter().filter(is_needless) {
             let _ = fs::remove_dir_all(dir_of(run));
         }
-        Ok(failed)
+        let has_ended = |experiment: &Experiment| {
+            untested.iter().all(|(other, why)| other != experiment || why != UNFINISHED)
+        };
+        Ok((failed, experiments.iter().map(|run| run.experiment).filter(has_ended).collect()))
+    }
+
+    /// Repeats each experiment that has failed, until one fails alone too. That shows that the others are not to blame.
+    fn repeat_failures_alone<'r>(
+        &self,
+        results: impl Iterator<Item = (&'r ExperimentRun, &'r mut Option<Result<Option<Finished>>>)>,
+        company: &Company,
+        dir_of: &dyn Fn(&ExperimentRun) -> PathBuf,
+        seed: Seed,
+    ) -> Result<()> {
+        for (run, result) in results {
+            let Some(Ok(Some(first))) = result else { continue };
+            if !first.row.is_failure() || why_untested(run, &first.row).is_some() {
+                continue;
+            }
+            let (dir, name) = (dir_of(run), run.experiment.name());
+            let again = dir.with_extension("alone");
+            let _ = fs::remove_dir_all(&again);
+            let alone = company.alone(|| self.run(&run.workload, seed, &again))?;
+            let _ = fs::remove_dir_all(&again);
+            let why = match alone {
+                Some(alone) if alone.row.is_failure() => return Ok(()),
+                Some(alone) if alone.row.inconclusive.is_none() => {
+                    company.note_harm();
+                    "passed alone, so the clusters of your server may share files; try --jobs 1"
+                }
+                Some(_) => "was inconclusive alone",
+                None => "had no time to be repeated alone",
+            };
+            let found = first.row.failures(&run.workload).join(", ");
+            let why =
+                format!("the experiment `{name}` found {found} beside other clusters, but {why}");
+            warn(&why);
+            first.row = first.row.clone().doubted(why);
+        }
+        Ok(())
     }
 }
 

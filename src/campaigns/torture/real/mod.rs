@@ -5,6 +5,7 @@
 
 mod affected;
 mod causes;
+mod company;
 mod corpus;
 mod coverage;
 mod election;
@@ -18,6 +19,8 @@ mod leaderless;
 mod machine;
 mod near;
 mod offered;
+mod opening;
+mod outline;
 mod probe;
 mod run;
 mod scope;
@@ -57,8 +60,9 @@ pub(crate) use machine::faults_asked_for;
 pub use machine::{Impossible, impossible_faults, leave_out_impossible_faults};
 pub use near::NearMisses;
 pub(crate) use offered::strongest_variant;
+pub use outline::Outline;
 pub use probe::only_probed;
-pub use scope::Scope;
+pub use scope::{CutOff, Scope};
 pub use shrink::Repeats;
 pub use trials::{Choices, Limits};
 
@@ -114,8 +118,6 @@ impl Finished {
         self
     }
 }
-
-impl LiveCampaign {}
 
 /// The variant for a trial of a workload that leaves nothing open.
 fn draw_fixed(plan: &Plan, trial: u64, election: Election) -> Workload {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use quorate_harness::promise::Condition;
+use quorate_run::verdict::VerdictFile;
 use quorate_workload::Workload;
 
 use super::corpus::Schedules;
@@ -16,8 +17,6 @@ pub struct Scope {
     pub by_guarantee: BTreeMap<Condition, u64>,
     /// The runs without a finding that ended with an audit.
     pub audited: u64,
-    /// The folders of the runs that have begun, but have no result.
-    pub cut_off: Vec<PathBuf>,
     /// Whether no run had the experiments of a probe, although they apply.
     pub lacks_probe: bool,
     /// By the further operations, and the values of settings, that the server of the user has.
@@ -45,17 +44,32 @@ impl Scope {
                 *scope.offered.entry(name).or_default() += 1;
             }
         }
-        let folders = std::fs::read_dir(store.file("runs")).into_iter().flatten().flatten();
-        let ended: BTreeSet<u64> = rows.iter().map(|row| row.seed.0).collect();
-        for folder in folders {
-            let seed = folder.file_name().to_string_lossy().parse::<u64>();
-            if seed.is_ok_and(|seed| !ended.contains(&seed)) {
-                scope.cut_off.push(folder.path());
-            }
-        }
-        scope.cut_off.sort();
         let mut schedules = Schedules::read(&store.file("")).ok()?;
         let seen = &schedules.of(&base.name).seen;
         Some(Self { logged: (seen.templates.len() as u64, seen.sequences.len() as u64), ..scope })
+    }
+}
+
+/// A run that has begun, but has no row. It would have one if its history had a violation.
+#[derive(Debug, Clone)]
+pub struct CutOff {
+    pub dir: PathBuf,
+    /// The result of its history until then; `None` if it was not judged, as after `kill -9`.
+    pub verdict: Option<VerdictFile>,
+}
+
+impl CutOff {
+    pub fn all(store: &CampaignStore, rows: &[Row]) -> Vec<Self> {
+        let ended: BTreeSet<u64> = rows.iter().map(|row| row.seed.0).collect();
+        let mut all = Vec::new();
+        for folder in std::fs::read_dir(store.file("runs")).into_iter().flatten().flatten() {
+            let seed = folder.file_name().to_string_lossy().parse::<u64>();
+            if seed.is_ok_and(|seed| !ended.contains(&seed)) {
+                let verdict = VerdictFile::read(&folder.path().join("verdict.json")).ok();
+                all.push(Self { dir: folder.path(), verdict });
+            }
+        }
+        all.sort_by(|one, other| one.dir.cmp(&other.dir));
+        all
     }
 }

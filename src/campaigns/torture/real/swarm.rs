@@ -72,8 +72,9 @@ pub(super) fn draw(
 
 /// The episodes that the runs of a workload can have.
 pub(super) fn possible_episodes(base: &Workload, machine: Machine) -> BTreeSet<String> {
+    let main = super::offered::with_operations(super::offered::with_settings(base, 1, Seed(0)), 1);
     let (recipe, ledger) = (Recipe::new(0, Seed(0)), Ledger::default());
-    let Some(swarm) = Swarm::new(base, &recipe, &ledger, machine, Election::default()) else {
+    let Some(swarm) = Swarm::new(&main, &recipe, &ledger, machine, Election::default()) else {
         return BTreeSet::new();
     };
     let rng = &mut recipe.seed.fork("swarm");

@@ -9,22 +9,23 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Context as _, Result};
-use quorate_harness::support::rng::Seed;
 use quorate_harness::support::text::without_numbers;
 use quorate_harness::support::warnings::warn;
 use quorate_harness::world::LiveError;
 use quorate_nodes::world::ClusterSlot;
+use quorate_run::probe::Experiment;
 use quorate_run::store::{date, now};
 use quorate_workload::{Aspect, Workload};
 use rustc_hash::FxHashSet;
 
+use super::company::Company;
 use super::corpus::{KnownQuorums, Recipe, Schedules};
 use super::episodes::{Episodes, Ledger};
 use super::experiments::{ExperimentRun, Unplaced, caveats_of};
 use super::machine::Machine;
 use super::throttle::{Throttle, load_per_core};
 use super::{
-    Election, Finished, LiveCampaign, draw_fixed, draw_recipe, keep, offered, probe, run_dir,
+    Election, Finished, LiveCampaign, draw_fixed, draw_recipe, keep, opening, probe, run_dir,
     strongest_variant, swarm,
 };
 use crate::torture::{CampaignStore, Plan, Row, Tally};
@@ -66,6 +67,8 @@ struct Trial {
     reused: Option<KnownQuorums>,
     /// The further experiments that have failed.
     unplaced: Vec<Unplaced>,
+    /// The experiments that had the time to end.
+    ended: Vec<Experiment>,
 }
 
 impl Trial {
@@ -81,6 +84,7 @@ impl Trial {
             experiments: Vec::new(),
             reused: None,
             unplaced: Vec::new(),
+            ended: Vec::new(),
         }
     }
 }
@@ -158,8 +162,14 @@ impl State<'_> {
         }
         let (base, election) = (&plan.workloads[workload], self.election(workload)?);
         let ledger = self.schedules.ledger_of(&base.name).limited_to(&self.choices.activities);
+        let opening = turn.and_then(|turn| opening::workloads(base).into_iter().nth(turn as usize));
         let (mut variant, episodes) = if base.varied.is_empty() && base.runbook().is_none() {
             (draw_fixed(plan, number, election), Episodes::default())
+        } else if let Some(first) = &opening {
+            let is_first = turn == Some(0) && self.campaign.is_steered;
+            let ledger =
+                if is_first { ledger.clone().limited_to_own_faults() } else { ledger.clone() };
+            draw_recipe(first, &recipe, &ledger, election)
         } else if turn == Some(0) {
             // However short a campaign is, it tests the strongest guarantee.
             draw_recipe(&with_strongest_modes(base), &recipe, &ledger, election)
@@ -168,6 +178,7 @@ impl State<'_> {
         };
         if has_schedule(base, &variant)
             && episodes.possible.is_empty()
+            && opening.is_none()
             && self.campaign.is_steered
             && self.choices.activities.is_empty()
             && let Some(varied) = self.schedules.of(&base.name).vary(seed)
@@ -205,6 +216,9 @@ impl State<'_> {
         if trial.reused.is_some() {
             trial.experiments.retain(|run| !run.experiment.counts_replicas());
         }
+        // A short night goes on where the earlier ones have stopped.
+        let probed = &self.schedules.of(&base.name).probed;
+        trial.experiments.sort_by_key(|run| probed.get(run.experiment.name()).copied());
         trial
     }
 
@@ -239,6 +253,10 @@ impl State<'_> {
             }
         }
         if trial.variant.is_probe() {
+            let (name, at) = (&self.plan.workloads[workload].name, now().as_secs());
+            let ended = trial.ended.iter().map(|experiment| (experiment.name().to_owned(), at));
+            self.schedules.of(name).probed.extend(ended);
+            self.schedules.save(&self.store.file(""))?;
             self.note_quorums(&trial, &mut finished, further.is_empty())?;
         }
         self.record(trial, finished, tally)?;
@@ -353,11 +371,10 @@ impl LiveCampaign {
             rows,
         };
         for base in plan.workloads.iter().filter(|base| base.varied.contains(&Aspect::Faults)) {
-            let main = offered::with_operations(offered::with_settings(base, 1, Seed(0)), 1);
-            let possible = swarm::possible_episodes(&main, Machine::this());
+            let possible = swarm::possible_episodes(base, Machine::this());
             state.schedules.of(&base.name).episodes.allow(possible, &limits.choices.activities)?;
         }
-        let mut probes = 0;
+        let (mut probes, company) = (0, &Company::default());
         thread::scope(|scope| {
             loop {
                 while slots - idle.len() < slots.min(state.throttle.jobs + probes)
@@ -371,7 +388,8 @@ impl LiveCampaign {
                     let (sender, slot) = (sender.clone(), idle.pop().expect("each job has a slot"));
                     let has_started = &has_started[plan.trial(number).0];
                     scope.spawn(move || {
-                        let run = || self.run_trial(plan, &mut trial, &slot, has_started);
+                        let run =
+                            || self.run_trial(plan, &mut trial, (&slot, company), has_started);
                         let result = catch_unwind(AssertUnwindSafe(run));
                         let _ = sender.send((trial, result, slot));
                     });
@@ -395,26 +413,27 @@ impl LiveCampaign {
         &self,
         plan: &Plan,
         trial: &mut Trial,
-        slot: &ClusterSlot,
+        (slot, company): (&ClusterSlot, &Company),
         has_started: &AtomicBool,
     ) -> Result<Option<Finished>> {
         let (place, seed) = plan.trial(trial.number);
         let (base, dir, mut variant) = (&plan.workloads[place], &trial.dir, trial.variant.clone());
         if !trial.experiments.is_empty() {
-            let mut runs =
-                self.run_experiments(&variant, &trial.experiments, seed, dir)?.into_iter();
+            let (runs, ended) =
+                self.run_experiments((&variant, &trial.experiments), (seed, dir), company)?;
+            let mut runs = runs.into_iter();
             let Some(first) = runs.next() else { return Ok(None) };
             has_started.store(true, Relaxed);
             let (variant, finished) = first.place(dir, seed)?;
             let finished = finished.within_guarantee_of(base, &variant);
-            (trial.variant, trial.unplaced) = (variant, runs.collect());
+            (trial.variant, trial.unplaced, trial.ended) = (variant, runs.collect(), ended);
             return Ok(Some(finished));
         }
         let mut may_drop_read_mode = base.varied.contains(&Aspect::Read);
         let mut failed_starts = 0;
         // Each remedy is tried once. A cluster may need both, in either order.
         let mut run = loop {
-            let run = self.run_keeping(slot, &variant, seed, dir);
+            let run = company.beside_others(|| self.run_keeping(slot, &variant, seed, dir));
             let lacks_read_mode = variant
                 .real()
                 .is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());

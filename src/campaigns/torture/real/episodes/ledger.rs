@@ -9,8 +9,8 @@ use quorate_workload::{Aspect, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::super::corpus::Schedules;
-use super::Episodes;
-use super::table::GRAMMAR;
+use super::table::{ACTIVITIES, GRAMMAR};
+use super::{Episodes, OWN_FAULTS};
 use crate::torture::Row;
 
 /// An episode that so many runs have not confirmed is no longer preferred, since the system may never have it.
@@ -34,6 +34,19 @@ pub(in crate::torture::real) struct Ledger {
 
 fn activity_of(episode: &str) -> &str {
     episode.split(", ").next().unwrap_or_default()
+}
+
+/// The activities of a campaign that can have these episodes, as far as they are `chosen`.
+pub(in crate::torture::real) fn activities_in(
+    possible: BTreeSet<String>,
+    chosen: &[String],
+) -> anyhow::Result<Vec<String>> {
+    let mut ledger = Ledger::default().limited_to(chosen);
+    ledger.allow(possible, chosen)?;
+    let has_episodes = |name: &&str| ledger.possible.iter().any(|one| activity_of(one) == *name);
+    let random = Some(GRAMMAR.name).filter(|name| !ledger.is_limited() || ledger.is_chosen(name));
+    let names = ACTIVITIES.iter().map(|activity| activity.name).filter(has_episodes);
+    Ok(random.into_iter().chain(names).map(str::to_owned).collect())
 }
 
 impl Ledger {
@@ -65,6 +78,12 @@ impl Ledger {
 
     pub(in crate::torture::real) fn limited_to(self, chosen: &[String]) -> Self {
         Self { chosen: chosen.to_vec(), ..self }
+    }
+
+    /// For a run that has the faults of its file, if there are any and the user has chosen no activity.
+    pub(in crate::torture::real) fn limited_to_own_faults(self) -> Self {
+        let has_any = self.possible.iter().any(|episode| activity_of(episode) == OWN_FAULTS);
+        if has_any && !self.is_limited() { self.limited_to(&[file_name(OWN_FAULTS)]) } else { self }
     }
 
     pub(in crate::torture::real) fn is_limited(&self) -> bool {

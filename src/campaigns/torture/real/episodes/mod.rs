@@ -7,7 +7,7 @@ mod table;
 mod witness;
 
 pub use ledger::EpisodeCoverage;
-pub(super) use ledger::Ledger;
+pub(super) use ledger::{Ledger, activities_in};
 pub(super) use load::Load;
 pub(super) use witness::{Turn, turns};
 
@@ -31,6 +31,8 @@ pub(super) const CYCLE: u64 = ACTIVITIES.len() as u64 * GRAMMAR_EVERY / (GRAMMAR
 /// A fault that ends when its work is done usually takes no longer than this.
 const STEP_TIME_MAX: Nanos = 4 * SECOND;
 const EPISODES_MAX: usize = 24;
+/// The activity whose episodes are the faults that a workload defines.
+pub(super) const OWN_FAULTS: &str = "own faults";
 
 /// The names by which a user chooses activities.
 pub fn activity_names() -> Vec<String> {
@@ -265,7 +267,9 @@ impl Theme {
         let order = others.into_iter().flat_map(|other| [other].into_iter().chain(again.cloned()));
         for (name, sequence) in [main.clone()].into_iter().chain(order).take(EPISODES_MAX) {
             // The first episode may only be the rehearsal.
-            if time >= stage.workload.clients.time_limit && episodes.planned.len() >= 2 {
+            let is_full = time >= stage.workload.clients.time_limit && episodes.planned.len() >= 2;
+            // A run goes on until each fault of its file has had its turn.
+            if is_full && self.activity.each_alone.is_none() {
                 break;
             }
             time += expected_time(stage, &sequence);

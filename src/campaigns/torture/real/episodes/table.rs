@@ -91,7 +91,7 @@ pub(super) const CONTENTION: Activity = Activity {
 /// In the order in which they take turns.
 pub(super) static ACTIVITIES: [Activity; 19] = [
     Activity {
-        name: "own faults",
+        name: super::OWN_FAULTS,
         loads: &[Steady, Contended],
         each_alone: Some(own_faults),
         disturbances: &[],
