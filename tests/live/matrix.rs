@@ -3,6 +3,8 @@
 
 use std::fs;
 use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use super::left::is_possible;
 use super::own_quorums::copy_of;
@@ -38,6 +40,14 @@ enum Interface {
     Program,
     Templates,
     Maelstrom(&'static str),
+}
+
+/// Only on a calm machine, and without faults, must a correct twin pass. No verdict may ever be the wrong one.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Weather {
+    Calm,
+    Faults,
+    BusyProcessor,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -103,53 +113,94 @@ impl Cell {
         shell
     }
 
-    /// What is wrong with the answer of a run, if anything is.
-    fn mistake(&self) -> Option<String> {
+    /// The exit code of a run, or what is wrong with its answer.
+    fn code(&self, weather: Weather) -> Result<i32, String> {
         let (object, promise, _) = self.offer;
-        // Leases expire by the clock, and a holder keeps a lock for a part of the timeout.
-        let is_lock = ["mutex", "fenced-mutex", "lease"].contains(&object);
-        let load = if is_lock { "--ops 2000 --keys 2" } else { "" };
         let shell = self.workload();
+        // Leases expire by the clock, and a holder keeps a lock for a part of the timeout.
+        let mut load = match ["mutex", "fenced-mutex", "lease"].contains(&object) {
+            true => "--ops 2000 --keys 2",
+            false => "",
+        };
+        if weather == Weather::Faults {
+            let text = fs::read_to_string(shell.path("w.toml")).expect("it was written");
+            let fault = |kind: &str| {
+                format!(
+                    "\n[[nemesis]]\nfault = '{kind}'\ninterval = '1500ms'\nduration = '200ms'\n"
+                )
+            };
+            let text = text.replace("in_memory = true", "syncs = false").replace("'4s'", "'10s'");
+            shell.write("w.toml", text + &fault("crash") + &fault("pause"));
+            load = "--ops 2000 --rate 150 --duration 5s";
+        }
         let mut command = shell.command(&format!("run w.toml --seed 1 {load}"));
         command.env("MATRIX_FLAW", self.flaw);
+        command.envs((weather == Weather::Faults).then_some(("MATRIX_PERSISTS", "1")));
         // With unknown dequeues, a lost element is only inconclusive.
         if object == "queue" && promise != "linearizable" && self.flaw == "none" {
             command.env("MATRIX_REDELIVERS", "1");
         }
         let output = command.output().expect("it starts");
-        let expected: &[i32] = if self.flaw == "none" { &[0] } else { &[1, 2] };
+        let expected: &[i32] = match (self.flaw, weather) {
+            ("none", Weather::Calm) => &[0],
+            ("none", _) => &[0, 2],
+            _ => &[1, 2],
+        };
         let code = output.status.code().unwrap_or(-1);
         let text = String::from_utf8_lossy(if code > 2 { &output.stderr } else { &output.stdout });
         let name = format!("{object} ({promise}), {}, {:?}", self.flaw, self.interface);
         println!("{name}: {}", text.lines().next().unwrap_or_default());
         // A mistake in the test's own store would fail any run.
         let has_crashed = String::from_utf8_lossy(&output.stderr).contains("exited unexpectedly");
-        (has_crashed || !expected.contains(&code))
-            .then(|| format!("{name} exits with {code}: {text}"))
+        if has_crashed || !expected.contains(&code) {
+            return Err(format!("{name} exits with {code}: {text}"));
+        }
+        Ok(code)
     }
 }
 
 /// The runs mostly wait, so several go on at once.
-fn assert_right(cells: impl Iterator<Item = Cell> + Send) {
-    let (cells, mistakes) = (Mutex::new(cells), Mutex::new(Vec::new()));
+fn assert_right(cells: impl Iterator<Item = Cell> + Send, weather: Weather) {
+    let (cells, results) = (Mutex::new(cells), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
         for _ in 0..3 {
             scope.spawn(|| {
                 while let Some(cell) = std::iter::from_fn(|| cells.lock().unwrap().next()).next() {
-                    let mistake = cell.mistake();
-                    mistakes.lock().unwrap().extend(mistake);
+                    let result = (cell.flaw == "none", cell.code(weather));
+                    results.lock().unwrap().push(result);
                 }
             });
         }
     });
-    let mistakes = mistakes.into_inner().unwrap();
+    let results = results.into_inner().unwrap();
+    for (are_twins, code, what) in [(true, 0, "twins pass"), (false, 1, "flawed stores fail")] {
+        let of_kind = || results.iter().filter(|(is_twin, _)| *is_twin == are_twins);
+        let count = of_kind().filter(|(_, result)| *result == Ok(code)).count();
+        println!("{weather:?}: {count} of {} {what}", of_kind().count());
+    }
+    let mistakes: Vec<String> = results.into_iter().filter_map(|(_, it)| it.err()).collect();
     assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+}
+
+/// One in so many twins, and one in so many flawed stores.
+fn sample(twins: usize, flawed: usize) -> impl Iterator<Item = Cell> + Send {
+    let (correct, others): (Vec<Cell>, _) = cells().into_iter().partition(|it| it.flaw == "none");
+    correct.into_iter().step_by(twins).chain(others.into_iter().step_by(flawed))
 }
 
 #[test]
 fn a_sample_of_flawed_stores_does_not_pass() {
     if is_possible() {
-        assert_right(cells().into_iter().filter(|cell| cell.flaw != "none").step_by(31));
+        let flawed = cells().into_iter().filter(|cell| cell.flaw != "none");
+        assert_right(flawed.step_by(31), Weather::Calm);
+    }
+}
+
+#[test]
+fn a_sample_of_correct_twins_is_not_accused_under_faults() {
+    if is_possible() {
+        let twins = cells().into_iter().filter(|cell| cell.flaw == "none");
+        assert_right(twins.step_by(16), Weather::Faults);
     }
 }
 
@@ -159,7 +210,32 @@ mod slow {
     #[test]
     fn no_flawed_store_passes_and_every_correct_twin_does() {
         if is_possible() {
-            assert_right(cells().into_iter());
+            assert_right(cells().into_iter(), Weather::Calm);
         }
+    }
+
+    #[test]
+    fn faults_excuse_no_flawed_store_and_accuse_no_twin() {
+        if is_possible() {
+            assert_right(sample(1, 11), Weather::Faults);
+        }
+    }
+
+    #[test]
+    fn a_saturated_processor_flips_no_verdict() {
+        if !is_possible() {
+            return;
+        }
+        let is_over = AtomicBool::new(false);
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        std::thread::scope(|scope| {
+            let runs = scope.spawn(|| assert_right(sample(3, 17), Weather::BusyProcessor));
+            for _ in 0..3 * cores {
+                scope.spawn(|| while !is_over.load(Relaxed) {});
+            }
+            let result = runs.join();
+            is_over.store(true, Relaxed);
+            assert!(result.is_ok());
+        });
     }
 }

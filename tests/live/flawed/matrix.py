@@ -7,8 +7,10 @@ import asyncio
 import copy
 import json
 import os
+import pickle
 import sys
 import time
+from pathlib import Path
 from typing import Any
 
 from common import Json, Request, Response, encode, serve
@@ -17,6 +19,8 @@ from objects import SPARED, RejectedError, Store
 FLAW = os.environ["MATRIX_FLAW"]
 READS = {"read", "read_set", "read_counter", "read_rows", "read_balances", "read_counters", "poll", "echo"}
 REDELIVERY_SECONDS = 0.3
+# Only a store that is going to be killed keeps its data in a file.
+FILE = Path(os.environ["QUORATE_DIR"], "state") if os.environ.get("MATRIX_PERSISTS") else None
 
 
 class UnavailableError(Exception):
@@ -32,6 +36,14 @@ class Matrix:
         # For each key, a change that takes effect after some later ones.
         self.late: dict[object, tuple[str, Json]] = {}
         self.hidden: list[tuple[float, Json]] = []
+        if FILE and FILE.exists():
+            self.store.rows, self.store.lists, self.count, self.hidden = pickle.loads(FILE.read_bytes())
+
+    def save(self) -> None:
+        if FILE:
+            new = FILE.with_suffix(".new")
+            new.write_bytes(pickle.dumps((self.store.rows, self.store.lists, self.count, self.hidden)))
+            new.replace(FILE)
 
     async def apply(self, name: str, fields: Json) -> object:
         if name == "generate":
@@ -79,6 +91,7 @@ class Matrix:
         value = await self.apply("dequeue", fields)
         if value is not None and self.count > SPARED and self.count % 20 == 0 and os.environ.get("MATRIX_REDELIVERS"):
             self.hidden.append((time.monotonic() + REDELIVERY_SECONDS, {"key": fields["key"], "value": value}))
+            self.save()
             raise UnavailableError
         return value
 
@@ -96,6 +109,8 @@ class Matrix:
                 result = await self.apply(name, fields)
             else:
                 result = await self.change(name, fields)
+            if name not in READS or not self.changes:
+                self.save()
         if is_due:
             sys.stderr.buffer.write(b"slow key \xff\x1b\x00\n")
             await asyncio.sleep(0.05)
