@@ -4,7 +4,7 @@ use anyhow::Result;
 use quorate_campaigns::torture::Plan;
 use quorate_campaigns::torture::real::{Choices, Outline};
 use quorate_harness::support::time::{Nanos, show_duration};
-use quorate_harness::support::wording::{counted, list};
+use quorate_harness::support::wording::{all_of, counted};
 use quorate_output::report::entry;
 use quorate_workload::Workload;
 
@@ -19,9 +19,10 @@ pub(super) fn text(
     let limits =
         [plan.trial_count().map(|runs| counted(runs, "run")), time_limit.map(show_duration)];
     entry(&mut text, "ends after", &limits.into_iter().flatten().collect::<Vec<_>>().join(" or "));
-    let mut kinds: Vec<&str> = workload.nemesis.iter().map(|fault| fault.kind.name).collect();
+    let mut kinds: Vec<String> =
+        workload.nemesis.iter().map(|fault| fault.kind.name.to_owned()).collect();
     kinds.dedup();
-    let faults = if kinds.is_empty() { "no faults".to_owned() } else { list(&kinds) };
+    let faults = if kinds.is_empty() { "no faults".to_owned() } else { all_of(&kinds) };
     if !workload.is_real() {
         let each = counted(plan.ops, "operation");
         entry(&mut text, "runs", &format!("simulated, each with {each}; they start from {faults}"));
@@ -35,7 +36,7 @@ pub(super) fn text(
     }
     for (place, object) in outline.objects.iter().enumerate() {
         let own = if place == 0 && !outline.own_faults.is_empty() {
-            format!(", under {}", list(&outline.own_faults))
+            format!(", under {}", all_of(&outline.own_faults))
         } else {
             String::new()
         };

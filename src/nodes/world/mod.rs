@@ -251,15 +251,15 @@ impl Live {
 
     /// Checks for unexpected exits, at most once per [`PULSE`].
     fn look(&mut self) {
-        let now = self.now();
-        if now >= self.looked_at + PULSE {
-            self.looked_at = now;
+        if self.now() >= self.looked_at + PULSE {
             self.failure = self.check().err();
             if let Some(story) = &mut self.story
                 && let Some(leaders) = self.hosts.leaders()
             {
                 story.note_leaders(leaders);
             }
+            // From the end: quoting a long log can take more than a pulse, and clients need a turn.
+            self.looked_at = self.now();
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct Outline {
     /// The object of each of its first runs.
     pub objects: Vec<&'static str>,
     /// The faults of its file, which the first of these runs has.
-    pub own_faults: Vec<&'static str>,
+    pub own_faults: Vec<String>,
     /// The activities that then take turns; empty if it keeps the faults of the workload.
     pub activities: Vec<String>,
 }
@@ -55,7 +55,7 @@ impl Outline {
         }
         if choices.activities.is_empty() && outline.activities.iter().any(|it| it == OWN_FAULTS) {
             let kinds = base.real().into_iter().flat_map(|real| real.own_faults());
-            outline.own_faults = kinds.map(|kind| kind.name).collect();
+            outline.own_faults = kinds.map(|kind| kind.name.to_owned()).collect();
         }
         Ok(outline)
     }
