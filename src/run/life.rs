@@ -32,7 +32,7 @@ use crate::timing::Timing;
 use crate::verdict::{VerdictFile, caveats_of_run};
 
 /// After the load, an impatient run searches the logs each time that it has waited so long.
-const PATIENCE: Nanos = 10 * SECOND;
+const SEARCH_INTERVAL: Nanos = 10 * SECOND;
 
 /// A run that is about to begin.
 pub struct Life<'r> {
@@ -194,12 +194,12 @@ impl Life<'_> {
         let (mut cut, mut search_at) = (None, None);
         let watch = &mut |progress: Progress| {
             if *is_impatient && progress.stage != Stage::Faults {
-                let due = search_at.get_or_insert(progress.now + PATIENCE);
+                let due = search_at.get_or_insert(progress.now + SEARCH_INTERVAL);
                 if progress.now >= *due {
                     if has_forbidden_line(workload, self.dir.path()) {
                         return false;
                     }
-                    *due = progress.now + PATIENCE;
+                    *due = progress.now + SEARCH_INTERVAL;
                 }
             }
             cut = cut
