@@ -14,6 +14,7 @@ use quorate_commands::request::{Cluster, Request};
 use quorate_compare::Scenario;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, parse_duration};
+use quorate_run::runner::Failover;
 use quorate_run::support::shard::Shard;
 
 use crate::cli::Exit;
@@ -34,6 +35,11 @@ const EXAMPLES: &str = "Examples:
       what four combinations cost and risk, in the simulator
   quorate compare --system postgres --synchronous-commit off,on --html page.html
       the real database, started on this machine, with a page to share
+  quorate compare cassandra --rf us=3,eu=3,ap=3 --latencies 70ms \\
+    --clients-in us --pairs LOCAL_QUORUM/LOCAL_QUORUM,QUORUM/QUORUM
+      how slow each outage makes them, and what it stops or loses
+  quorate compare etcd --nemesis leader-killed,leader-cut-off
+      how long writes stop in a failover; --system etcd measures the real one
   quorate compare --n 3 --r all --w all
       every R and W of three nodes, as a grid
   quorate compare -n 3 --pairs 1/3,2/2,3/1
@@ -49,7 +55,8 @@ const EXAMPLES: &str = "Examples:
       the fastest of these settings that meet the requirements
   quorate compare --system etcd@3.5,etcd@3.6 --dry-run
       whether a new version is as fast; without --dry-run, the two take turns
-  quorate compare --protocol lww --n 3 --r 1,2 --w 2 --max-latency 10ms
+  quorate compare --protocol lww --n 3 --r 1,2 --w 2 --max-latency 10ms \\
+    --sweep
       the highest rate at which p99 stays within 10 ms
   quorate compare --protocol lww,abd,raft --n 3,5 --nemesis healthy \\
     --csv table.csv
@@ -130,9 +137,10 @@ pub(super) struct CompareArgs {
     #[command(flatten)]
     safety: SafetyArgs,
     /// Faults to measure under, one at a time: healthy, partitioned, one-slow-node, node-down (default: the first three; only healthy
-    /// on a real system, and with several rates; also one-slow-node for the settings of your own server).
+    /// on a real system, with a limit, and with several rates; also one-slow-node for the settings of your own server).
+    /// leader-killed and leader-cut-off repeat a failover, and show how long writes stop and how many are lost.
     #[arg(long = "nemesis", value_name = "LIST", value_delimiter = ',', value_parser = condition)]
-    conditions: Vec<Scenario>,
+    conditions: Vec<Condition>,
     /// Count the acknowledged writes that each configuration loses when its leader or a disk fails (default: in the
     /// simulator with the default faults, and for the settings of your own server).
     #[arg(long)]
@@ -163,7 +171,7 @@ pub(super) struct CompareArgs {
     #[arg(long, default_value = "1")]
     seed: Seed,
     /// Number of rounds; a simulation stops earlier once all estimates are precise enough, and undecided settings get more
-    /// (default: 20; 5 on a real system, and with several rates).
+    /// (default: 20; 5 on a real system, and with several rates; 3 beside a table of outages). Also the number of failovers (default: 10).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u32..=100_000))]
     rounds: Option<u32>,
     /// Time limit, such as 5m.
@@ -205,7 +213,14 @@ fn pair(text: &str) -> Result<[String; 2], String> {
     pair.ok_or_else(|| "expected a read and a write quorum, such as 2/2 or ONE/ALL".to_owned())
 }
 
-fn condition(name: &str) -> Result<Scenario, String> {
+/// A value of `--nemesis`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Condition {
+    Lasting(Scenario),
+    Failover(Failover),
+}
+
+fn condition(name: &str) -> Result<Condition, String> {
     // These are the names of the same faults in `run`.
     let name = match &*name.trim().to_ascii_lowercase() {
         "none" => "healthy",
@@ -214,7 +229,12 @@ fn condition(name: &str) -> Result<Scenario, String> {
         "slow-links" | "slow-node" | "slow" => "one-slow-node",
         _ => name,
     };
-    find_named(&Scenario::ALL, Scenario::name, name)
+    let all = [&Scenario::ALL.map(Condition::Lasting)[..], &Failover::ALL.map(Condition::Failover)].concat();
+    let name_of = |condition| match condition {
+        Condition::Lasting(scenario) => scenario.name(),
+        Condition::Failover(kind) => kind.name(),
+    };
+    find_named(&all, name_of, name)
 }
 
 impl CompareArgs {
@@ -242,6 +262,13 @@ impl CompareArgs {
             ..Request::default()
         }
         .with_requirements_of_files();
+        let (mut conditions, mut failovers) = (Vec::new(), Vec::new());
+        for condition in &self.conditions {
+            match *condition {
+                Condition::Lasting(scenario) => conditions.push(scenario),
+                Condition::Failover(kind) => failovers.push(kind),
+            }
+        }
         Ok(Comparison {
             load: self.load.plain(&request.wanted),
             request,
@@ -253,7 +280,8 @@ impl CompareArgs {
             protocol: self.protocol.clone(),
             program: self.program.clone(),
             factors: self.factors.clone(),
-            conditions: self.conditions.clone(),
+            conditions,
+            failovers,
             lost_writes: self.lost_writes,
             service_time: self.service_time,
             node_model: self.node_model.clone(),

@@ -13,10 +13,12 @@ use quorate_commands::request::containers::ContainerOptions;
 use quorate_commands::request::sizes::Sizes;
 use quorate_output::view::{self, Extent};
 
+use crate::cli::comparison::command_line;
 use crate::cli::next::{self, after_explain};
 use crate::cli::options::connection::{LocationArgs, TlsArgs};
 use crate::cli::options::database::{DatabaseArgs, all_settings, assignment};
 use crate::cli::options::files::output_file;
+use crate::cli::options::load::SimulatedTrafficArgs;
 use crate::cli::options::quorums::{FigureArgs, SearchArgs, StrategyArgs, SystemArgs};
 use crate::cli::options::requirements::RequirementArgs;
 use crate::cli::output::OutputArgs;
@@ -40,6 +42,9 @@ const EXAMPLES: &str = "Examples:
   quorate explain kafka --nodes 6 --racks 3 --rf 3 --min-insync 2 \\
     --controllers 3 --failures 1 --lose-rack
       a gate: exits with 1 if a requirement is missed, or 2 if that is unknown
+  quorate explain etcd --rf us=1,eu=1,ap=1 --latencies 70ms --clients-in us \\
+    --leader-in us --lose-data-centre --max-latency write=250ms
+      how slow each outage makes it; the limit must hold in each
   quorate explain --connect etcd://10.0.0.1 --failures 1
       a cluster that runs, as it is now; exits with 1 if no node may fail
   quorate explain mongodb --rf 3 --node n3:role=arbiter --markdown
@@ -102,6 +107,8 @@ pub(super) struct ExplainArgs {
     strategy: StrategyArgs,
     #[command(flatten)]
     search: SearchArgs,
+    #[command(flatten)]
+    traffic: SimulatedTrafficArgs,
 
     /// Write a picture of the cluster, or a diagram of the quorum system, to this file.
     #[arg(long, value_name = "FILE", value_parser = output_file(Kind::Picture))]
@@ -207,6 +214,8 @@ impl ExplainArgs {
             search: self.search.plain(),
             repository: repository.plain(),
             simulation: requirements.simulation(self.output),
+            traffic: self.traffic.plain(),
+            command: command_line(),
             restart,
             change,
             save,

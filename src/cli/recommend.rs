@@ -10,7 +10,7 @@ use quorate_harness::support::time::{Nanos, parse_duration};
 
 use crate::cli::Exit;
 use crate::cli::comparison::{provenance, show};
-use crate::cli::next::{self, for_requirements, more_rounds, with_a_style};
+use crate::cli::next::{self, for_requirements, more_rounds, with_a_style, with_electors};
 use crate::cli::options::connection::{AllowFullArgs, TlsArgs};
 use crate::cli::options::database::{DatabaseArgs, all_settings};
 use crate::cli::options::files::output_file;
@@ -134,6 +134,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     let reply = search.run(&provenance(), &|answer, lack| {
         next::add_to(answer, &|line| match lack {
             Lack::Rounds => more_rounds(&line, args.requirements.rounds),
+            Lack::Electors => with_electors(&line),
             Lack::Settings(required) => for_requirements(&line, required),
         });
     })?;

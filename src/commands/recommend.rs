@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use anyhow::{Error, Result, bail};
+use quorate_compare::outages::Column;
 use quorate_compare::recommend::{
     Candidate, Contest, Goal, Ranked, Recommendation, Standing, candidates_of,
 };
 use quorate_compare::verdict::{Compared, Provenance};
 use quorate_compare::{Benchmark, Length, Rates, Results, Scenario};
 use quorate_databases::cluster::{Dataset, Deployment};
-use quorate_databases::topology::Domain;
-use quorate_explain::{only_dataset, other_style};
+use quorate_databases::settings::Settings;
+use quorate_databases::topology::{Domain, Role};
+use quorate_explain::{leader_in, only_dataset, other_style};
 use quorate_harness::promise::Condition;
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::warnings;
@@ -21,6 +23,7 @@ use quorate_workload::guarantee::{Question, Requirements, answer_for};
 use crate::Reply;
 use crate::comparison::candidates::{Simulation, goal};
 use crate::comparison::load::{LoadOptions, Traffic};
+use crate::comparison::sites::{Placed, needs_table};
 use crate::comparison::{Comparison, Reports};
 use crate::files::OutputFile;
 use crate::interrupt::Interrupt;
@@ -49,11 +52,25 @@ pub struct Recommend {
 #[derive(Debug, Clone, Copy)]
 pub enum Lack<'a> {
     Rounds,
+    /// The places of the nodes that elect the leader.
+    Electors,
     Settings(&'a Requirements),
 }
 
 /// Adds the next command to an answer, before any page shows it.
 type Advise<'a> = &'a dyn Fn(&mut Answer, Lack<'_>);
+
+/// What is required, and of which cluster.
+type Asked<'a> = (&'a Goal, &'a Placed);
+
+/// A cluster with the settings and the leader of a candidate.
+fn with(cluster: &Placed, candidate: &Candidate) -> Placed {
+    let mut placed = Placed { config: candidate.config.clone(), ..cluster.clone() };
+    if let Some((_, node)) = candidate.leader {
+        placed.deployment.topology.lead_by(node);
+    }
+    placed
+}
 
 /// Candidates that were simulated in full.
 struct Finalists {
@@ -76,7 +93,7 @@ impl Recommend {
         }
         let n = sizes.overrides()?.n.into_iter().collect();
         Ok(Some(Comparison {
-            load: LoadOptions::at_one_rate(self.traffic.clone(), &request.wanted),
+            load: LoadOptions::new(self.traffic.clone(), false, &request.wanted),
             request,
             n,
             seed: self.simulation.seed,
@@ -110,7 +127,12 @@ impl Recommend {
 
     /// Also returns the name of a simulated workload that it comes from.
     fn question(&self) -> Result<(Deployment, Question, Option<String>)> {
-        let subject = self.request.subject(true)?;
+        let mut request = self.request.clone();
+        // Each of several places is a candidate.
+        if request.cluster.database.leader_in.len() > 1 {
+            request.cluster.database.leader_in.clear();
+        }
+        let subject = request.subject(true)?;
         if subject.is_protocol() {
             bail!(
                 "this workload has a protocol without a table of settings; expected a database or plain quorums, or the workload in `quorate compare`"
@@ -126,9 +148,23 @@ impl Recommend {
         Ok((deployment, question, file.map(|file| file.path.display().to_string())))
     }
 
+    /// The places of the leader to choose from, each with a node there; none if it has one, or if that makes no difference.
+    fn leader_places(&self, deployment: &Deployment, system: &Settings) -> Result<Vec<(String, usize)>> {
+        let (topology, listed) = (&deployment.topology, &self.request.cluster.database.leader_in);
+        if listed.len() > 1 {
+            let place = |name: &String| Ok((name.clone(), leader_in(name, system, topology).map_err(Error::msg)?));
+            return listed.iter().map(place).collect();
+        }
+        let are_apart = !topology.zones(Domain::Region).names.is_empty() || self.request.cluster.latencies.is_some();
+        let is_open = are_apart && topology.primary().is_none() && system.behaviour.roles.contains(&Role::Primary);
+        Ok(Some(topology.leader_places()).filter(|all| is_open && all.len() > 1).unwrap_or_default())
+    }
+
     /// The simulation of these candidates under the user's load.
-    fn plan(&self, candidates: &[Candidate], requirements: &Goal) -> Result<Benchmark> {
-        let mut plan = self.simulation.plan(&self.request, candidates, requirements.reads)?;
+    fn plan(&self, candidates: &[Candidate], (requirements, cluster): Asked<'_>) -> Result<Benchmark> {
+        let has_table = needs_table(&cluster.deployment.topology, &self.request.wanted);
+        let placed = |place: usize| has_table.then(|| with(cluster, &candidates[place]));
+        let mut plan = self.simulation.plan(&self.request, (candidates, &placed), requirements)?;
         self.traffic.simulate(&mut plan)?;
         Ok(plan)
     }
@@ -146,14 +182,16 @@ impl Recommend {
     fn preselect(
         &self,
         all: &[Candidate],
-        requirements: &Goal,
+        asked @ (requirements, _): Asked<'_>,
         simulation: Simulation,
     ) -> Result<[Vec<Candidate>; 2]> {
         let mut short = Benchmark {
             scenarios: vec![Scenario::Healthy],
             rounds: 1,
-            ..self.plan(all, requirements)?
+            ..self.plan(all, asked)?
         };
+        // Settings that miss a limit in the healthy cluster miss it anyway.
+        short.rows.iter_mut().for_each(|row| row.site = None);
         if let ops @ ..1000 = PRESELECTION_OPS / all.len() as u64 {
             // The usual rate would fall with the number of operations.
             if short.rates == Rates::Usual {
@@ -171,7 +209,7 @@ impl Recommend {
     fn finalists(
         &self,
         all: &[Candidate],
-        requirements: &Goal,
+        asked @ (requirements, _): Asked<'_>,
         simulation: Simulation,
     ) -> Result<Finalists> {
         let (mut hopeful, mut others) = (all.to_vec(), Vec::new());
@@ -179,7 +217,7 @@ impl Recommend {
         let mut before = usize::MAX;
         while hopeful.len() > FINALISTS && hopeful.len() < before / 2 {
             before = hopeful.len();
-            let [kept, dropped] = self.preselect(&hopeful, requirements, simulation)?;
+            let [kept, dropped] = self.preselect(&hopeful, asked, simulation)?;
             (hopeful, others) = (kept, [dropped, others].concat());
         }
         let mut queue = [hopeful, others].concat();
@@ -195,7 +233,7 @@ impl Recommend {
                 chosen.iter().chain(&fixed).any(|it| it.arguments == one.arguments)
             };
             let candidates: Vec<Candidate> = all.iter().filter(has).cloned().collect();
-            let plan = self.plan(&candidates, requirements)?;
+            let plan = self.plan(&candidates, asked)?;
             let contest = self.contest(&candidates, &plan, requirements);
             let results =
                 simulation.run(&plan, "simulating", &|results| contest.undecided(results))?;
@@ -253,13 +291,23 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
     let theory = wanted.over(usual).map_err(Error::msg)?;
     let requirements = goal(wanted, theory.clone(), args.traffic.reads().unwrap_or(0.5))?;
     ensure_zones(&deployment, &theory.zones)?;
-    let mut all = candidates_of(&deployment, dataset, &theory, &question).map_err(Error::msg)?;
+    let (places, mut all) = (args.leader_places(&deployment, given.system)?, Vec::new());
+    if places.is_empty() {
+        all = candidates_of(&deployment, dataset, &theory, &question).map_err(Error::msg)?;
+    }
+    for place in places {
+        let mut led = deployment.clone();
+        led.topology.lead_by(place.1);
+        let candidates = candidates_of(&led, dataset, &theory, &question).map_err(Error::msg)?;
+        all.extend(candidates.into_iter().map(|candidate| candidate.led_by(place.clone())));
+    }
+    let cluster = &Placed::of(deployment.clone(), question.clone())?;
     let (count, usual) = (all.len(), all.first().cloned());
     // Settings that miss more are no alternatives.
     let fewest = all.iter().map(|one| one.missed.len()).min().unwrap_or(0);
     all.retain(|one| one.missed.len() <= fewest.max(1));
     let Finalists { candidates, plan, results, ranked } =
-        args.finalists(&all, &requirements, args.simulation)?;
+        args.finalists(&all, (&requirements, cluster), args.simulation)?;
     let recommendation = RecommendationReport(Recommendation {
         system: &deployment.system,
         requirements: &requirements,
@@ -270,8 +318,8 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
         results: &results,
     });
     let best = ranked.first().map(|best| &candidates[best.candidate].config);
-    let answer = best
-        .map(|config| answer_for(&deployment, dataset, &config.choice()?, &question))
+    let answer = (ranked.first().map(|best| with(cluster, &candidates[best.candidate])))
+        .map(|best| answer_for(&best.deployment, dataset, &best.config.choice()?, &question))
         .transpose()
         .map_err(Error::msg)?;
     let is_unmet = ranked.first().is_some_and(|best| !best.missed.is_empty());
@@ -300,6 +348,7 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
                 point.rate
             )
         }),
+        command: provenance.command.clone(),
         zone: wanted.clients_in.clone(),
         usual,
         assumptions: answer.map_or_default(|answer| answer.guarantee.assumptions),
@@ -312,6 +361,7 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
     answer.facts.warn(&warnings::so_far());
     match answer.exit_code() {
         0 => {}
+        2 if results.outages.values().any(Column::lacks_electors) => advise(&mut answer, Lack::Electors),
         2 if !results.is_interrupted => advise(&mut answer, Lack::Rounds),
         _ => advise(&mut answer, Lack::Settings(&theory)),
     }

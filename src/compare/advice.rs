@@ -1,15 +1,17 @@
 //! Ranks the rows of a comparison, in the [order that `recommend` has, too](crate::ranking).
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use quorate_checker::Anomaly;
 use quorate_databases::cluster::Deployment;
 use quorate_databases::settings::DatabaseSettings;
-use quorate_databases::topology::Domain;
+use quorate_databases::topology::{Domain, Outage};
 use quorate_explain::only_dataset;
 use quorate_harness::promise::{Condition, Survived, keeps_acknowledged};
 use quorate_harness::protocol::{Configuration, Object, Protocol};
 use quorate_harness::support::statistics::Estimate;
+use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::{counted, percent_in_table};
 use quorate_run::judge::Judgement;
 use quorate_workload::configuration_of;
@@ -19,6 +21,7 @@ use quorate_workload::guarantee::{
 };
 
 use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
+use crate::outages::Column;
 use crate::ranking::{self, Changes, Copies, Entry, Safety, Within};
 
 /// With an interval beyond this share of a median, a tie says more about the rounds than about the configurations.
@@ -44,6 +47,10 @@ pub struct Demands {
     pub theory: Option<Requirements>,
     /// The highest share of stale reads.
     pub staleness: Option<f64>,
+    /// The longest time without writes in a failover.
+    pub downtime: Option<Nanos>,
+    /// The outages that the user has named. Limits hold in each.
+    pub named: Requirements,
     /// The requirements that the user has stated. The comparison fails if no row meets these.
     pub stated: Vec<Missed>,
     /// Whether it also fails if no row meets the default ones. Otherwise these only rank the rows.
@@ -58,6 +65,7 @@ impl Demands {
             (Missed::Failures, wanted.failures.is_some() || wanted.lose_rack),
             (Missed::DataCentre, wanted.lose_data_centre),
             (Missed::Staleness, wanted.max_stale.is_some()),
+            (Missed::Downtime, wanted.max_downtime.is_some()),
         ];
         let mut stated: Vec<Missed> = stated
             .into_iter()
@@ -69,9 +77,15 @@ impl Demands {
         Ok(Self {
             theory: Some(wanted.over(usual)?),
             staleness: wanted.max_stale,
+            downtime: wanted.max_downtime,
+            named: wanted.alone()?,
             stated,
             requires_defaults: false,
         })
+    }
+
+    pub(crate) fn names(&self, outage: &Outage) -> bool {
+        outage.is_among(self.named.failures.into(), &self.named.zones)
     }
 
     /// Whether a row that misses this cannot be recommended.
@@ -321,6 +335,15 @@ impl Row {
         Ok(self)
     }
 
+    /// Its real cluster, if its database has a rule for these settings.
+    pub fn real_deployment(&self) -> Option<Deployment> {
+        let (workload, real) = (&self.workload, self.workload.real()?);
+        if workload.config.data_centres.len() > 1 && !workload.target.is_existing() {
+            return real.deployment(&workload.node_names);
+        }
+        quorate_explain::Options::from(&real.terms_as_discovered(workload.config.n)?).deployment().ok()
+    }
+
     /// Adds what `explain` says about the settings of a real cluster, if it has a rule for them.
     #[must_use]
     pub fn explained_by_its_cluster(self) -> Self {
@@ -328,10 +351,7 @@ impl Row {
             clients_in: self.clients_in.as_ref().map(|zone| zone.name.clone()),
             ..Question::default()
         };
-        let config =
-            self.workload.real().and_then(|real| real.terms_as_discovered(self.workload.config.n));
-        let deployment =
-            config.and_then(|config| quorate_explain::Options::from(&config).deployment().ok());
+        let deployment = self.real_deployment();
         deployment
             .and_then(|deployment| self.clone().explained(&deployment, &question).ok())
             .unwrap_or(self)
@@ -521,24 +541,35 @@ impl Results {
         }
         // As in `recommend`, the first condition decides on speed and staleness. The others test the guarantee.
         let first = *self.of(place, *plan.scenarios.first()?).first()?;
+        let column = self.outages.get(&place).filter(|_| row.untimed.is_none());
+        let mut measured = self.judge_failovers(plan, place, required.durability);
+        measured.extend(column.iter().flat_map(|it| &it.judged).map(|it| (it.missed, it.within, it.why.clone())));
+        // A table of outages has the user's leader and clients, but only one rate.
+        let is_too_slow = match column {
+            Some(_) if !plan.rates.are_several() => first.measured.bottleneck().is_some(),
+            _ => capacity == 0.0,
+        };
         if plan.objective.is_some() && row.untimed.is_some() {
             reasons.push((Missed::Latency, "its latency is not modelled".to_owned()));
-        } else if plan.objective.is_some() && capacity == 0.0 {
+        } else if plan.objective.is_some() && is_too_slow {
             reasons.push((Missed::Latency, "it is not within the limit on latency".to_owned()));
         }
         let limit =
-            plan.demands.staleness.filter(|_| !safety.condition.forbids(Anomaly::StaleRead));
+            plan.demands.staleness.filter(|_| column.is_none() && !safety.condition.forbids(Anomaly::StaleRead));
+        measured.extend(limit.map(|most| staleness(row, first, most)).map(|(within, why)| (Missed::Staleness, within, why)));
+        measured.sort_by_key(|(_, within, _)| Reverse(*within));
         let mut unknown = Vec::new();
-        if let Some((within, why)) = limit.map(|most| staleness(row, first, most)) {
-            reasons.extend((within != Within::Yes).then_some((Missed::Staleness, why)));
-            unknown.extend((within == Within::Unknown).then_some(Missed::Staleness));
+        for (missed, within, why) in measured.into_iter().filter(|(_, within, _)| *within != Within::Yes) {
+            unknown.extend((within == Within::Unknown && reasons.iter().all(|(it, _)| *it != missed)).then_some(missed));
+            safety.is_durable &= (missed, within) != (Missed::Durability, Within::No);
+            reasons.push((missed, why));
         }
         reasons.sort_by_key(|(missed, _)| *missed);
         reasons.dedup_by_key(|(missed, _)| *missed);
         let missed: Vec<Missed> = reasons.iter().map(|(missed, _)| *missed).collect();
-        let mix = row.workload.clients.registers.mix;
-        let reads = f64::from(mix.read) / f64::from(mix.read + mix.write + mix.cas);
-        let wait = first.measured.typical_wait(None, reads, first.timeout, plan.is_simulated());
+        let wait = column.and_then(Column::wait).filter(|_| first.measured.bottleneck().is_none()).or_else(|| {
+            first.measured.typical_wait(None, row.share_of_reads(), first.timeout, plan.is_simulated())
+        });
         let entry = Entry {
             is_ruled_out: row.is_stopped()
                 || missed
@@ -548,6 +579,7 @@ impl Results {
             missed,
             unknown,
             stale: first.measured.all.stale_reads().filter(|share| share.value > 0.0),
+            downtime: self.downtime(place),
             safety,
             changes: row.changes(),
             capacity: if plan.rates.are_several() { capacity } else { 0.0 },

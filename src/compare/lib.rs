@@ -12,10 +12,12 @@
 mod advice;
 mod backend;
 mod condition;
+mod failovers;
 mod gate;
 mod losses;
 mod measure;
 mod missed;
+pub mod outages;
 mod plan;
 mod predict;
 mod preload;

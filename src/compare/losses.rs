@@ -21,6 +21,9 @@ impl Benchmark {
         cancel: Cancel,
         tell: &(dyn Fn(Step<'_>) -> bool + Sync),
     ) -> Result<bool, RunError> {
+        if !self.counts_losses {
+            return Ok(true);
+        }
         let of = |place: usize| {
             let goes_on = !cancel.is_requested() && tell(Step::CountsLosses { row: place });
             if goes_on { self.losses_of(&self.rows[place], cancel) } else { Ok(None) }

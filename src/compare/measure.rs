@@ -10,6 +10,7 @@ use quorate_run::judge::Judgement;
 use quorate_run::support::machine::State;
 
 use super::Figures;
+use super::ranking::Within;
 use super::sample::{Bottleneck, Group, OldReads, Sample};
 use super::visibility::{Lags, Visibility};
 
@@ -55,6 +56,16 @@ impl Times {
     pub(super) fn add_simultaneous(&mut self, other: &Self) {
         self.histogram.merge(&other.histogram);
         self.make_one_run();
+    }
+
+    /// The same operations as one run, if each took so much longer.
+    fn longer_by(&self, time: Nanos) -> Self {
+        let mut all = Self::default();
+        for bucket in self.histogram().iter_recorded() {
+            all.histogram.record_many(bucket.value_iterated_to() + time, bucket.count_at_value() as u32);
+        }
+        all.make_one_run();
+        all
     }
 
     pub(super) fn record(&mut self, time: Nanos) {
@@ -175,6 +186,25 @@ pub struct ClientStats {
 }
 
 impl ClientStats {
+    /// Clients that send their reads to some nodes and their writes to others, each over a further round trip.
+    pub(super) fn from_afar(reads: (&Self, Nanos), writes: (&Self, Nanos)) -> Self {
+        let longer = |times: &Times, by| if by == 0 { times.clone() } else { times.longer_by(by) };
+        Self {
+            reads: longer(&reads.0.reads, reads.1),
+            writes: longer(&writes.0.writes, writes.1),
+            availability: [&reads.0.availability[..], &writes.0.availability].concat(),
+            stale: reads.0.stale.clone(),
+            ages: Times::default(),
+            ..*reads.0
+        }
+    }
+
+    /// Whether the share of stale reads is within a limit.
+    pub(crate) fn is_rarely_stale(&self, limit: f64) -> Within {
+        let none_yet = (self.writes.count() > 0 && self.reads.count() == 0).then(|| Estimate::share(0, 0));
+        self.stale_reads().or(none_yet).map_or(Within::No, |share| Within::of(share, limit))
+    }
+
     /// The fraction of operations that succeeded; `None` without operations.
     pub fn availability(&self) -> Option<Estimate> {
         Estimate::mean(&self.availability)
@@ -239,7 +269,7 @@ impl ClientStats {
         Some(Estimate { value, low: value - half, high: value + half })
     }
 
-    fn add(&mut self, group: &Group) {
+    pub(super) fn add(&mut self, group: &Group) {
         let Group { sent, ok, read, stale, .. } = *group;
         if sent > 0 {
             self.availability.push(ok as f64 / sent as f64);
@@ -310,6 +340,19 @@ impl Measurements {
         Self { zones: vec![ClientStats::default(); count], ..Self::default() }
     }
 
+    /// Only the times, the failures and the stale reads of these groups of clients.
+    pub(super) fn of_clients(zones: Vec<ClientStats>) -> Self {
+        let mut all = ClientStats::default();
+        for seen in &zones {
+            all.reads.add(&seen.reads);
+            all.writes.add(&seen.writes);
+            all.availability.extend(&seen.availability);
+            all.judged += seen.judged;
+            all.old.stale += seen.old.stale;
+        }
+        Self { all, zones, ..Self::default() }
+    }
+
     /// Number of runs.
     pub fn runs(&self) -> usize {
         self.throughput.len()
@@ -347,7 +390,7 @@ impl Measurements {
         let groups = zone.and_then(|zone| self.zones.get(zone)).map_or(all, std::slice::from_ref);
         let waits = groups.iter().filter_map(|seen| {
             Some((
-                seen.typical_wait(reads, timeout, is_simulated || self.runs() == 1)?,
+                seen.typical_wait(reads, timeout, is_simulated || self.runs() <= 1)?,
                 (seen.reads.count() + seen.writes.count()).max(1) as f64,
             ))
         });

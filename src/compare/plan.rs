@@ -13,11 +13,12 @@ use quorate_harness::quorum::Zone;
 use quorate_harness::simulator::ServiceTimes;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
-use quorate_run::runner::{FirstValues, Load, Routing};
+use quorate_run::runner::{Failover, FirstValues, Load, Routing};
 use quorate_run::support::shard::Shard;
 use quorate_workload::Workload;
-use quorate_workload::guarantee::Answer;
+use quorate_workload::guarantee::{Answer, LatencyLimit};
 
+use super::outages::Site;
 use super::{Backend, Demands, Gate, NodeModel, Preload, Rates, Scenario};
 
 /// Operations per second on a real system that Quorate starts.
@@ -58,7 +59,10 @@ pub struct Row {
     pub answer: Option<Arc<Answer>>,
     /// Why the simulator's times are not those of these settings, as a clause.
     pub untimed: Option<&'static str>,
-
+    /// The user's nodes, if it has a column in the table of outages.
+    pub site: Option<Arc<Site>>,
+    /// The place of its leader, if the rows have several.
+    pub leader_in: Option<String>,
     /// Its version or program, if the rows have several.
     pub build: Option<String>,
 }
@@ -76,7 +80,7 @@ pub enum Length {
 /// A limit on the latency of reads and of writes.
 #[derive(Debug, Clone, Copy, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct Objective {
-    pub latency: Nanos,
+    pub latency: LatencyLimit,
     /// The share of operations that must keep it.
     pub quantile: f64,
 }
@@ -111,6 +115,9 @@ pub struct Benchmark {
     pub is_saved: bool,
     /// Whether each row gets a further run that counts its lost writes.
     pub counts_losses: bool,
+    /// Each row gets a further run for each of these, which repeats it so many times.
+    pub failovers: Vec<Failover>,
+    pub failover_count: u32,
     /// Whether real nodes have the defaults of their vendor, and simulated ones pay what those pay. Only false against a baseline that was measured without them.
     pub has_vendor_defaults: bool,
     pub preload: Option<Preload>,
@@ -150,7 +157,8 @@ impl Row {
             model: None,
             answer: None,
             untimed: None,
-
+            site: None,
+            leader_in: None,
             build: None,
         }
     }
@@ -166,6 +174,11 @@ impl Row {
         };
         let local = workload.stronger_guarantees().into_iter().find(is_local);
         local.map_or_else(|| workload.promise().condition, |one| one.condition)
+    }
+
+    pub(super) fn share_of_reads(&self) -> f64 {
+        let mix = self.workload.clients.registers.mix;
+        f64::from(mix.read) / f64::from(mix.read + mix.write + mix.cas)
     }
 
     /// The median latency of its slowest link.
@@ -211,6 +224,8 @@ impl Benchmark {
             gate: None,
             is_saved: false,
             counts_losses: false,
+            failovers: Vec::new(),
+            failover_count: 0,
             has_vendor_defaults: true,
             preload: None,
             is_token_aware: false,
@@ -226,7 +241,8 @@ impl Benchmark {
                 .scenarios
                 .iter()
                 .any(|scenario| [Scenario::Partitioned, Scenario::NodeDown].contains(scenario));
-        let tuning = match (self.has_vendor_defaults, stops_nodes) {
+        // Shorter timeouts would shorten the failovers that are timed.
+        let tuning = match (self.has_vendor_defaults, stops_nodes && self.failovers.is_empty()) {
             (false, _) => Tuning::Tests,
             (true, true) => Tuning::QuickFailovers,
             (true, false) => Tuning::VendorDefaults,
@@ -301,9 +317,13 @@ impl Benchmark {
 
     /// The number of runs in a round, and the measured operations of each.
     pub fn runs(&self, row: &Row, rate: f64) -> (u64, u64) {
+        self.runs_of_length(row, rate, self.length)
+    }
+
+    fn runs_of_length(&self, row: &Row, rate: f64, length: Length) -> (u64, u64) {
         let Workload { clients, sim, .. } = &row.workload;
         let during = |time: Nanos| (rate * time as f64 / SECOND as f64).round() as u64;
-        let ops = match self.length {
+        let ops = match length {
             Length::Operations => clients.ops,
             Length::Time(time) => during(time),
             Length::Usual if self.is_real() => during(REAL_TIME),
@@ -316,23 +336,27 @@ impl Benchmark {
     }
 
     /// The unmeasured operations with which a run begins.
-    pub(super) fn warm_up_ops(&self, row: &Row, rate: f64) -> u64 {
+    pub(super) fn warm_up_ops(&self, row: &Row, rate: f64, ops: u64) -> u64 {
         match self.warm_up.or(self.is_real().then_some(REAL_WARM_UP)) {
             Some(time) => ((rate * time as f64 / SECOND as f64) as u64).min(ops_most(row) / 2),
-            None => self.runs(row, rate).1 / 10,
+            None => ops / 10,
         }
     }
 
     /// The workload and the load of a run, whose keys begin at 0.
     pub(super) fn load(&self, trial: &Trial<'_>) -> (Workload, Load) {
+        self.load_of_length(trial, self.length)
+    }
+
+    pub(super) fn load_of_length(&self, trial: &Trial<'_>, length: Length) -> (Workload, Load) {
         let Trial { row, scenario, rate, seed, .. } = *trial;
         let mut workload = scenario.impose(&row.workload);
         if self.has_vendor_defaults {
             add_cost(&mut workload);
         }
         let (is_real, timeout) = (self.is_real(), workload.sim.timeout);
-        let ops = self.runs(row, rate).1;
-        let warm_up = self.warm_up_ops(row, rate);
+        let ops = self.runs_of_length(row, rate, length).1;
+        let warm_up = self.warm_up_ops(row, rate, ops);
         // Only final reads show whether replicas converge, and whether a weak level has lost writes.
         let needs_final_reads = workload.durability().needs_final_reads()
             || workload.promise().condition.consistencies().contains(&Consistency::Convergence);

@@ -87,6 +87,7 @@ pub(super) fn can_share(one: &Row, other: &Row) -> bool {
         && one.build == other.build
         && one.workload.name == other.workload.name
         && own.spec().replicas == others.spec().replicas
+        && own.spec().nodes == others.spec().nodes
         && own.has_same_server_settings(others)
         && own.settings_in(Scope::TestData) == others.settings_in(Scope::TestData)
         && (own == others || has_same_nodes || own.system.under_load.shares_cluster)

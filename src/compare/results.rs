@@ -6,8 +6,9 @@ use quorate_checker::Conclusion;
 use quorate_harness::promise::Condition;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_run::life::Recorded;
-use quorate_run::runner::{LostWrites, RunError};
+use quorate_run::runner::{Failover, Failovers, LostWrites, RunError};
 
+use super::outages::Column;
 use super::{Benchmark, ClientStats, Measurements, NodeModel, Row, Scenario};
 
 /// One configuration under one condition at one rate.
@@ -64,6 +65,10 @@ pub struct Results {
     pub nodes: Option<NodeModel>,
     /// By row, if they were counted.
     pub lost_writes: BTreeMap<usize, LostWrites>,
+    /// By row, if it has a site.
+    pub outages: BTreeMap<usize, Column>,
+    /// By row and kind.
+    pub failovers: BTreeMap<(usize, Failover), Failovers>,
     /// The first history that has violated a guarantee, with its row.
     pub violation: Option<(usize, Recorded)>,
     /// The share of this machine's cores that other programs used before or after a real benchmark, whichever is more.

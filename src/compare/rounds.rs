@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use quorate_checker::Cancel;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::world::WorldError;
-use quorate_run::runner::RunError;
+use quorate_run::runner::{Failover, RunError};
 use quorate_run::support::machine;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
@@ -20,7 +20,7 @@ use super::{Backend, Benchmark, Point, Rates, Results, Row, Scenario};
 const ROUNDS_LEAST: u32 = 3;
 /// Undecided rows get up to so many times the rounds on real nodes, and up to so many further rounds in the simulator.
 const SETTLING_REAL: u32 = 3;
-const SETTLING_SIMULATED: u32 = 100;
+pub(super) const SETTLING_SIMULATED: u32 = 100;
 /// The seeds of those rounds begin here, far from those of the others.
 const SETTLING_SEEDS: u64 = 1 << 32;
 /// Probes must not wait in queues.
@@ -35,6 +35,10 @@ pub enum Step<'s> {
     Measured { point: &'s Point, sample: &'s Sample },
     /// The run that counts the lost writes of a row begins.
     CountsLosses { row: usize },
+    /// A run for the table of outages begins. Their number is not known before.
+    TimesOutage { row: usize },
+    /// The run that repeats a failover of a row begins.
+    FailsOver { row: usize, kind: Failover },
     /// So many keys of the preloaded data are written.
     Preloads { done: u32, total: u32 },
     /// This shard waits for another one.
@@ -80,7 +84,7 @@ impl Benchmark {
         Some(
             self.rows.iter().map(of_row).sum::<Option<u64>>()? * self.scenarios.len() as u64
                 + probes
-                + u64::from(self.counts_losses) * self.rows.len() as u64,
+                + (u64::from(self.counts_losses) + self.failovers.len() as u64) * self.rows.len() as u64,
         )
     }
 
@@ -92,7 +96,9 @@ impl Benchmark {
     /// The most rounds that an undecided row gets after the others.
     fn further_rounds(&self) -> u32 {
         // Gates and shards need the same rounds for all rows. The room of a cluster that already runs was checked for the planned ones.
+        // A table of outages has rounds of its own.
         let is_fixed = self.gate.is_some()
+            || self.has_outages()
             || self.is_saved
             || self.shard.count > 1
             || self.rates.are_several()
@@ -127,9 +133,11 @@ impl Benchmark {
             (results.victims, results.unconfirmed) = (real.victims, real.unconfirmed);
         }
         results.other_load = results.other_load.into_iter().chain(other_load()).reduce(f64::max);
-        if self.counts_losses && matches!(ended, Ok(true)) {
-            let tell = |step: Step<'_>| watch.lock().unwrap_or_else(PoisonError::into_inner)(step);
-            ended = self.count_losses(&mut results, cancel, &tell);
+        let tell = |step: Step<'_>| watch.lock().unwrap_or_else(PoisonError::into_inner)(step);
+        for further in [Self::time_outages, Self::time_failovers, Self::count_losses] {
+            if matches!(ended, Ok(true)) {
+                ended = further(self, &mut results, cancel, &tell);
+            }
         }
         results.is_cut_short = !matches!(ended, Ok(true));
         results.is_tight &= !results.is_cut_short;

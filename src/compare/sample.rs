@@ -7,6 +7,7 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Assessment, Cancel, Function, Op, Outcome};
 use quorate_harness::generator::Arrivals;
 use quorate_harness::protocol::{NodeId, Object};
+use quorate_harness::quorum::Zone;
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::time::{Nanos, SECOND};
 use quorate_run::judge::Judgement;
@@ -143,6 +144,13 @@ impl Group {
             writes,
         }
     }
+}
+
+/// Measures the clients of each zone, and checks nothing.
+pub(super) fn groups(zones: &[Zone], (workload, load): (&Workload, &Load), run: &Run, observed: &Observed) -> Vec<Group> {
+    let served = &observed.served[load.arrivals.warm_up..];
+    let (reads, ..) = staleness(workload, run, served, &observed.window);
+    zones.iter().map(|zone| Group::of(served, &reads, |node| zone.nodes.contains(node.into()))).collect()
 }
 
 impl Sample {

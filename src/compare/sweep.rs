@@ -1,6 +1,7 @@
 //! The rates at which a configuration is measured, and the highest one that it can bear.
 
-use super::{Benchmark, Objective, Point, Row};
+use super::ranking::Within;
+use super::{Benchmark, ClientStats, Objective, Point, Row, Times};
 
 /// A search ends once the rate that failed is at most this many times the one that passed.
 const RESOLUTION: f64 = 1.25;
@@ -33,18 +34,36 @@ pub struct Capacity {
     pub failed_at: Option<f64>,
 }
 
+/// A simulated load has at least this share of reads, and of writes, even if the user's has none.
+pub(crate) const SHARE_LEAST: f64 = 0.001;
+
+impl Objective {
+    /// Whether operations with this share of reads keep it. Unless a simulation can add rounds until that is certain, the
+    /// measured percentile decides.
+    pub(crate) fn is_kept(self, seen: &ClientStats, reads: f64, is_simulated: bool) -> Within {
+        if seen.availability().is_none_or(|ok| ok.value < 1.0 - ERRORS_MOST) {
+            return Within::No;
+        }
+        let within = |times: &Times, share: f64, limit| match (times.quantile(self.quantile), limit) {
+            (_, None) => Within::Yes,
+            // No interval bounds a maximum, and the user has no operations of a kind that is so rare.
+            (time, Some(limit)) if !is_simulated || self.quantile >= 1.0 || share <= SHARE_LEAST => {
+                if time > Some(limit) { Within::No } else { Within::Yes }
+            }
+            (Some(_), Some(limit)) => Within::of(times.share_above(limit), 1.0 - self.quantile),
+            (None, Some(_)) => Within::Unknown,
+        };
+        within(&seen.reads, reads, self.latency.read).max(within(&seen.writes, 1.0 - reads, self.latency.write))
+    }
+}
+
 impl Point {
     /// Whether it kept up, almost without errors, and met the objective.
     pub(crate) fn is_borne(&self, objective: Option<Objective>) -> bool {
         let seen = &self.measured.all;
-        let meets = |Objective { latency, quantile }| {
-            [&seen.reads, &seen.writes]
-                .iter()
-                .all(|times| times.quantile(quantile) <= Some(latency))
-        };
         self.measured.bottleneck().is_none()
             && seen.availability().is_some_and(|ok| ok.value >= 1.0 - ERRORS_MOST)
-            && objective.is_none_or(meets)
+            && objective.is_none_or(|limit| limit.is_kept(seen, 0.5, false) == Within::Yes)
     }
 }
 

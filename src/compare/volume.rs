@@ -35,7 +35,7 @@ impl Benchmark {
 
     fn add_runs(&self, all: &mut Volume, row: &Row, rate: f64, rounds: u64) {
         let (parts, ops) = self.runs(row, rate);
-        let run = row.workload.volume_of(ops + self.warm_up_ops(row, rate));
+        let run = row.workload.volume_of(ops + self.warm_up_ops(row, rate, ops));
         let runs = rounds.saturating_mul(parts);
         all.keys = all.keys.saturating_add(run.keys.saturating_mul(runs));
         all.writes = all.writes.saturating_add(run.writes.saturating_mul(runs));

@@ -10,7 +10,7 @@ use quorate_databases::topology::{Node, Origin, Placement, Role, Spread};
 use quorate_harness::support::wording::{counted, plural};
 
 use super::asked::as_nodes;
-use super::facts;
+use super::{facts, places};
 use crate::facts::origin_of;
 use crate::options::apply_options;
 
@@ -187,6 +187,8 @@ pub(super) fn alternatives_of(
                 other.topology.nodes[node].roles.push(*role);
             }
         }),
+        Otherwise::Electors(role) => places::with_electors_together(deployment, *role),
+        Otherwise::Leader => places::with_each_leader(deployment),
         Otherwise::Beside => changed(&move_controllers_beside_data),
         Otherwise::Unspread => changed(&|other| {
             for dataset in &mut other.datasets {

@@ -16,6 +16,7 @@ use quorate_workload::guarantee::{Question, Requirements};
 use super::{Answers, Asked, Sides};
 use crate::asked::answers_to;
 use crate::doubts::{alternatives_of, unknown_replicas, unknowns_of};
+use crate::places::unknown_places;
 use crate::review::survey;
 
 /// With more combinations of unknown facts, the gate is inconclusive.
@@ -234,6 +235,7 @@ fn conclude_as_assumed(
     // Following a runbook once more for each value of each default would take minutes. The notes name these defaults.
     unknowns.retain(|unknown| unknown.blocks != Blocks::Nothing || !question.has_runbook());
     unknowns.extend(unanswered(review, question, asked));
+    unknowns.extend(unknown_places(deployment, system, review, asked.requirements));
     unknowns.extend(answers.undecided.iter().cloned());
     let has_open_facts = unknowns.iter().any(|unknown| unknown.blocks != Blocks::Nothing);
     let deciding = |all: &[Unknown]| -> Vec<Unknown> {

@@ -11,6 +11,7 @@ use quorate_databases::topology::{Domain, NODES_MAX, Node, Origin, Role, Topolog
 use quorate_harness::support::wording::some_of;
 
 use super::Options;
+use crate::places::leader_in;
 
 /// The region or rack of the nodes that no `--zone` names.
 const REST: &str = "other";
@@ -150,6 +151,7 @@ impl Options {
             (system.behaviour.label)(&choice, &mut deployment.topology);
         }
         self.take_down(&mut deployment.topology, &numbered)?;
+        self.place_leader(system, &mut deployment.topology)?;
         count_hosts_as_racks(deployment);
         fit_dependencies(deployment);
         Ok(())
@@ -203,7 +205,11 @@ impl Options {
                 Err(_) if name.trim().eq_ignore_ascii_case("none") => Ok(Vec::new()),
                 nodes => nodes.or_else(|problem| numbered.named(name).map_err(|_| problem)),
             };
-            for node in nodes.map_err(|problem| format!("--down: {problem}"))? {
+            let nodes = nodes.map_err(|problem| format!("--down: {problem}"))?;
+            if nodes.first().is_some_and(|node| topology.nodes[*node].region == name.trim()) {
+                topology.lost_regions.push(name.trim().to_owned());
+            }
+            for node in nodes {
                 let node = &mut topology.nodes[node];
                 (node.is_down, node.origins.state) = (true, Origin::Given);
             }
@@ -212,6 +218,14 @@ impl Options {
         for node in unsure.filter(|node| !self.down.is_empty() && !node.is_down) {
             node.origins.state = Origin::Given;
         }
+        Ok(())
+    }
+
+    fn place_leader(&self, system: &Settings, topology: &mut Topology) -> Result<(), String> {
+        let Some(place) = &self.leader_in else { return Ok(()) };
+        let leader = leader_in(place, system, topology)?;
+        topology.lead_by(leader);
+        topology.nodes[leader].origins.role = Origin::Given;
         Ok(())
     }
 

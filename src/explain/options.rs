@@ -35,6 +35,8 @@ pub struct Options {
     pub controllers: Vec<String>,
     /// The nodes, racks and regions that are down, or `none`. The others are then known to be up.
     pub down: Vec<String>,
+    /// The node, rack or region that has the leader.
+    pub leader_in: Option<String>,
 }
 
 impl From<&DatabaseConfig> for Options {

@@ -24,6 +24,9 @@ const REMEDIES_MAX: usize = 8;
 /// A whole gate takes about as long as so many answers.
 const COST_OF_GATE: usize = 4;
 
+/// The name of a site that a cluster in two regions gains.
+const THIRD_SITE: &str = "third-site";
+
 /// Options that replace the user's.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Proposal {
@@ -64,6 +67,7 @@ impl Search<'_> {
                 "nodes" => options.counts = list,
                 "racks" => options.racks = list,
                 "controllers" => options.controllers = list,
+                "leader-in" => options.leader_in = Some(value.clone()),
                 _ => options.down = list,
             }
         }
@@ -106,6 +110,13 @@ impl Search<'_> {
                 Otherwise::Alone(_) | Otherwise::Beside => {
                     "three separate nodes elect the leader".clone_into(&mut assumed);
                     proposal.shape.push(("controllers", "3".to_owned()));
+                }
+                Otherwise::Electors(_) => {
+                    "three separate nodes in different zones elect the leader".clone_into(&mut assumed);
+                    proposal.shape.push(("controllers", "3".to_owned()));
+                }
+                Otherwise::Leader => {
+                    proposal.shape.push(("leader-in", deployment.topology.leader_places().first()?.0.clone()));
                 }
                 _ => return None,
             }
@@ -171,6 +182,13 @@ impl Search<'_> {
             |helps: bool, name, value: String| Vec::from_iter(helps.then(|| vec![(name, value)]));
         let racks = self.deployment.topology.zones(Domain::Rack).names.len();
         let separate = nodes.iter().filter(|it| !it.is_member()).count();
+        // What elects the leader needs no data, so it is the smallest thing to put into a third site.
+        let mut sites = self.deployment.topology.zones(Domain::Region).names;
+        let needs_site = sites.len() == 2
+            && required.zones.contains(&Domain::Region)
+            && system.behaviour.roles.iter().any(|role| role.is_separate());
+        sites.push(THIRD_SITE.to_owned());
+        let one_in_each: Vec<_> = sites.into_iter().map(|site| (site, 1)).collect();
         let kinds = [
             one(
                 !self.options.down.is_empty() && nodes.iter().any(|it| it.is_down),
@@ -183,6 +201,7 @@ impl Search<'_> {
                 "controllers",
                 majority.to_string(),
             ),
+            one(needs_site, "controllers", by_region(&one_in_each)),
             self.sizes(system, required),
         ];
         kinds.iter().fold(vec![Vec::new()], |all, kind| {

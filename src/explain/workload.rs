@@ -53,7 +53,7 @@ fn of_protocol(workload: &Workload) -> Option<Deployment> {
     dataset.set_replicas(Replication::new(nodes.len()).ok()?, Origin::Given);
     Some(Deployment {
         system: protocol::system_of(config, &name::configuration(config)).name.to_owned(),
-        topology: Topology { nodes },
+        topology: Topology { nodes, ..Topology::default() },
         datasets: vec![dataset],
         ..Deployment::default()
     })

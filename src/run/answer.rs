@@ -90,6 +90,13 @@ pub enum Content {
     Listing {
         text: String,
     },
+    /// What a page needs to stand alone in a design review. It is background, and a terminal has none of it.
+    Review {
+        /// The cluster, in Mermaid.
+        picture: String,
+        version: String,
+        command: String,
+    },
 }
 
 /// A command, and what it achieves.

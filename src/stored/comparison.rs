@@ -16,7 +16,7 @@ pub const BASELINE: Format = Format {
     name: "a file that `quorate compare --save` has written",
     version: 6,
     // A gate does not use the figures that version 4 has added.
-    earlier: &[(2, add_rounds), (3, unchanged), (4, unchanged), (5, unchanged)],
+    earlier: &[(2, add_rounds), (3, unchanged), (4, unchanged), (5, split_limit)],
 };
 
 /// `comparison.json`.
@@ -26,7 +26,7 @@ pub const SHARD: Format = Format {
     earlier: &[(1, unchanged), (2, name_requirements)],
 };
 
-/// Version 2 has its requirements as options, such as ` --failures 1 --lose-rack`.
+/// Version 2 has its requirements as options, such as ` --failures 1 --lose-rack`, and one number as its limit on latency.
 fn name_requirements(shard: &mut Json, _: &Path) -> Result<()> {
     let options = shard["requirements"].as_str().unwrap_or_default().to_owned();
     let mut required = json!({});
@@ -36,6 +36,20 @@ fn name_requirements(shard: &mut Json, _: &Path) -> Result<()> {
             if name == "consistency" { value.into() } else { value.parse()? };
     }
     shard["requirements"] = required;
+    if let Some(limit) = shard.pointer_mut("/method/objective/latency") {
+        *limit = format!("{limit}ns").into();
+    }
+    Ok(())
+}
+
+/// Version 5 has one limit for reads and writes.
+#[expect(clippy::unnecessary_wraps, reason = "other migrations can fail")]
+fn split_limit(baseline: &mut Json, _: &Path) -> Result<()> {
+    if let Some(limit) = baseline.get_mut("limit").filter(|limit| limit.is_object()) {
+        for name in ["read_ns", "write_ns"] {
+            limit[name] = limit["latency_ns"].clone();
+        }
+    }
     Ok(())
 }
 

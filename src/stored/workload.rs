@@ -38,6 +38,7 @@ pub fn migrate<'t>(text: &'t str, path: &Path) -> Result<Cow<'t, str>, NewerVers
     keep_expectation(&mut file, path);
     keep_steps(&mut file, path);
     keep_durable_setting(&mut file, path);
+    require_downtime(&mut file);
     let after = file.to_string();
     Ok(if after == before { text.into() } else { after.into() })
 }
@@ -238,6 +239,16 @@ fn keep_durable_setting(file: &mut DocumentMut, path: &Path) {
         settings.as_table_like_mut().filter(|all| !all.contains_key(&format!("server.{name}")))
     {
         settings.entry(name).or_insert(value(old));
+    }
+}
+
+/// Up to 0.4.0, the limit on downtime was in the table `system`.
+fn require_downtime(file: &mut DocumentMut) {
+    let system = file.get_mut("system").and_then(Item::as_table_like_mut);
+    if let Some(limit) = system.and_then(|system| system.remove("max_downtime"))
+        && let Some(required) = file.entry("require").or_insert(toml_edit::table()).as_table_like_mut()
+    {
+        required.entry("max_downtime").or_insert(limit);
     }
 }
 

@@ -4,7 +4,7 @@ use quorate_databases::driver::{Existing, RealCluster};
 use quorate_databases::settings::{Assumption, DatabaseConfig};
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::promise::{Hazards, promise};
-use quorate_harness::protocol::Durability;
+use quorate_harness::protocol::{Durability, election_timeouts};
 use quorate_harness::uses::{Method, Omission};
 use serde::{Deserialize, Serialize};
 
@@ -62,10 +62,12 @@ impl Workload {
         }
         not_tested.extend(self.outage().map(|outage| format!("availability: {outage}")));
         let assumptions = self.assumptions(self.like.as_ref());
+        let is_timed = self.max_downtime.is_some() && !self.is_real() && self.config.has_leader();
         let assumes = self
             .start_in_words()
             .into_iter()
             .chain(assumptions.iter().map(ToString::to_string))
+            .chain(is_timed.then(|| election_timeouts(self.sim.timeout)))
             .collect();
         Caveats { not_tested, assumes, ..Caveats::default() }
     }

@@ -9,8 +9,9 @@ use quorate_databases::driver::facts::Scope;
 use quorate_databases::driver::{Driver, Existing, RealCluster, Setting, named};
 use quorate_databases::install::release::Release;
 use quorate_databases::settings::table::same;
-use quorate_databases::topology::Node;
+use quorate_databases::topology::{Node, Role};
 use quorate_databases::{Access, ModeNames, settings_of};
+use quorate_harness::nemesis::Maintenance;
 use quorate_harness::protocol::Configuration;
 use quorate_harness::quorum::Zone;
 use quorate_harness::support::toml_text::TomlText as _;
@@ -121,8 +122,13 @@ pub(super) fn read(
     {
         return Err(source.error(place, field, "does not apply to a cluster that already runs"));
     }
-    for (field, own) in [("system.rf", Setting::REPLICAS), ("system.node", Setting::NODE)] {
-        if let Some(place) = file.place(field).filter(|_| setting(system, own).is_none()) {
+    let has_regions = file.get::<toml::Value>("system.rf")?.is_some_and(|rf| text(&rf.value).contains('='));
+    let applies = [
+        ("system.rf", setting(system, Setting::REPLICAS).is_some() || has_regions && existing.is_none()),
+        ("system.node", setting(system, Setting::NODE).is_some() || existing.is_none()),
+    ];
+    for (field, applies) in applies {
+        if let Some(place) = file.place(field).filter(|_| !applies) {
             return Err(source.error(
                 place,
                 field,
@@ -150,7 +156,10 @@ pub(super) fn read(
             [] => vec![(String::new(), replicas.total())],
             centres => centres.to_vec(),
         };
-        spec.replicas.sort();
+        // Otherwise they only say where the nodes are, and the first of those may begin as the primary.
+        if setting(system, Setting::REPLICAS).is_some() {
+            spec.replicas.sort();
+        }
     }
     read_settings(file, system, existing, spec)?;
     servers::read(file, system, spec)
@@ -277,7 +286,12 @@ pub(super) fn read_nodes(
     let Some(Field { value, place }) = file.get::<Vec<String>>("system.node")? else {
         return Ok(());
     };
+    let (has_roles, can_hand_over) = (setting(real.system, Setting::NODE).is_some(), real.maintenance(Maintenance::Lead).is_some());
+    let (system, first_leads) = (real.system.facts().name, real.system.first_node_leads);
     let spec = real.spec_mut();
+    if spec.nodes.is_empty() {
+        spec.nodes = names.iter().map(Node::new).collect();
+    }
     for text in value {
         let wrong = |problem: String| {
             file.source.error(&place, "system.node", format!("{text}: {problem}"))
@@ -287,6 +301,14 @@ pub(super) fn read_nodes(
         let node = spec.nodes.iter_mut().find(|node| node.name == name);
         let node = node.ok_or_else(|| wrong(format!("no such node; expected {}", list(names))))?;
         node.set("role", role).map_err(wrong)?;
+        let is_primary = node.roles == [Role::Primary];
+        if is_primary && first_leads && name != names[0] {
+            return Err(wrong(format!("{system} begins with {} as its primary; expected that node, or a region in --leader-in", names[0])));
+        }
+        if !has_roles && !(is_primary && (can_hand_over || first_leads)) {
+            let problem = if is_primary { "Quorate cannot choose the leader of" } else { "only role=primary applies to" };
+            return Err(wrong(format!("{problem} {system}")));
+        }
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use super::file::{Field, File, Nodes, Place};
 use super::resolve::one_of;
 
 /// The default one-way latency between data centres: that of neighbouring regions, ten times the default within one.
-const BETWEEN: Latency = Latency::Uniform(9 * MILLISECOND, 11 * MILLISECOND);
+pub const BETWEEN: Latency = Latency::Uniform(9 * MILLISECOND, 11 * MILLISECOND);
 
 /// The nodes of each data centre, by name.
 type Raw = BTreeMap<String, Nodes>;

@@ -58,6 +58,7 @@ pub use aspect::Aspect;
 pub use audit::Audit;
 pub use caveats::{Caveats, POWER_FAILURE};
 pub use cluster_fields::can_set;
+pub use data_centres::BETWEEN;
 pub use durability::{DurabilityPromise, DurabilityTest};
 pub use file::{File, Overrides, WorkloadError};
 pub use injected::FaultSource;

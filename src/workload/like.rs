@@ -219,6 +219,17 @@ impl Workload {
         Some(PlainStore::new(config.n, properties))
     }
 
+    /// With so many nodes up and connected, a limit on downtime applies. One failed node is no excuse, unless it is the only one.
+    pub fn nodes_that_must_serve(&self) -> u16 {
+        let n = self.config.n;
+        let survived = match (self.real(), &self.like) {
+            (Some(real), _) => real.terms(n).and_then(|terms| terms.choice().ok()?.survived()),
+            (None, Some(like)) => like.survived,
+            (None, None) => quorate_harness::promise::survived(&self.config),
+        };
+        n.saturating_sub(survived.map_or((n - 1) / 2, |it| it.reads.min(it.writes)).max(1)).max(1)
+    }
+
     /// Whether its name comes from the user or from a built-in workload, and not from its cluster.
     pub fn has_own_name(&self) -> bool {
         let of_system = self.real().map(|real| real.system.facts().name);

@@ -246,10 +246,7 @@ impl File {
             varied: super::servers::varied(self, &target)?,
             allows_other_faults: self.get_or("other_faults", true)?,
             overlap: self.get("system.overlap")?.map(|field| field.value),
-            max_downtime: self
-                .place("system.max_downtime")
-                .map(|_| time(self, "system.max_downtime", 0))
-                .transpose()?,
+            max_downtime: self.wanted.max_downtime,
             target,
             config,
             like: None,

@@ -16,8 +16,8 @@ use super::file::{Field, File, Place, RawFault};
 use super::resolve::{NodeTraits, Resolved, default, time};
 
 /// Their names in the table `system`.
-pub(super) const FIELDS: [&str; 7] =
-    ["compose", "kubernetes", "context", "helper_image", "helpers", "overlap", "max_downtime"];
+pub(super) const FIELDS: [&str; 6] =
+    ["compose", "kubernetes", "context", "helper_image", "helpers", "overlap"];
 /// With a slower failover, a run has so few faults that each partition has to isolate the leader.
 const QUICK_FAILOVER: Nanos = 2 * SECOND;
 

@@ -49,6 +49,10 @@ impl Workload {
         if self.script.is_some() {
             return out;
         }
+        if let Some(limit) = self.max_downtime {
+            out.table("require");
+            out.field("max_downtime", exact_duration(limit));
+        }
         self.write_clients(&mut out);
         self.write_network(&mut out);
         if !self.is_real() {
@@ -102,7 +106,6 @@ impl Workload {
         self.write_varied(out);
         super::running::write(spec, out);
         out.optional_field("overlap", self.overlap);
-        out.optional_field("max_downtime", self.max_downtime.map(exact_duration));
         for (name, command) in existing.iter().flat_map(|one| &one.commands) {
             if located.is_none_or(|it| it.commands.get(name) != Some(command)) {
                 out.field(name, command);

@@ -67,6 +67,7 @@ mod nights;
 mod object_storage;
 mod objects;
 mod options;
+mod outages;
 mod outputs;
 mod own_logs;
 mod own_quorums;

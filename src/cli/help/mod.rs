@@ -36,15 +36,15 @@ const SUBJECTS: [(&str, &str); 21] = [
     ),
     (
         "Cluster that already runs",
-        "context helper_image allow_outage allow_full max_downtime dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
+        "context helper_image allow_outage allow_full dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
     ),
     (
         "Requirements",
         "consistency may_lose_writes failures lose_rack lose_data_centre max_latency percentile max_stale \
-         clients_in",
+         max_downtime clients_in",
     ),
     ("Database settings", "rf factors read write style pr pw min_insync with set"),
-    ("Deployment of a database", "cluster fetch only racks node controllers down"),
+    ("Deployment of a database", "cluster fetch only racks node controllers leader_in down"),
     ("Repository", "against accepted accept_all annotations sarif"),
     ("Questions about a database", "restart change"),
     (

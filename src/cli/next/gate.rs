@@ -84,10 +84,10 @@ pub(in crate::cli) fn for_zones(line: &Retyped, search: Search<'_>) -> Option<Ne
 
 /// A cluster that passes after `recommend` or `compare` has found no settings. `explain` can also change the cluster.
 pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) -> Option<Next> {
-    let unlimited = line.without(&["max-latency", "max-stale"]);
+    let unlimited = line.without(&["max-latency", "max-stale", "max-downtime"]);
     if unlimited.to_string() != line.to_string() {
         return Next::checked(
-            "This shows the best settings without the limits on latency and stale reads",
+            "This shows the best settings without the limits",
             &unlimited.without(&["percentile"]),
         );
     }

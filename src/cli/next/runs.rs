@@ -290,7 +290,8 @@ impl Tested<'_> {
             None => self.line.without(&["duration"]).with("ops", ops.saturating_mul(5).max(5000)),
         };
         let mix = self.workload.clients.registers.mix;
-        if mix.read == 0 || mix.write + mix.cas == 0 {
+        let has_reads = self.workload.clients.registers.object.kind().functions.len() > 1;
+        if has_reads && (mix.read == 0 || mix.write + mix.cas == 0) {
             line = line.with("read-fraction", "0.5");
         }
         Self { line, ..*self }

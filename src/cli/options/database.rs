@@ -66,6 +66,9 @@ pub(in crate::cli) struct DatabaseArgs {
     /// Number of separate controllers, monitors or Sentinels, in total or per region.
     #[arg(long, visible_aliases = ["monitors", "sentinels"], value_name = "N", value_delimiter = ',')]
     controllers: Vec<String>,
+    /// The region, rack or node that has the leader. `compare` and `recommend` take a list (default: unknown; `recommend` chooses).
+    #[arg(long, value_name = "PLACE", value_delimiter = ',')]
+    leader_in: Vec<String>,
     /// Nodes, racks or regions that are down, or none. The others are then known to be up.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     down: Vec<String>,
@@ -93,6 +96,7 @@ impl DatabaseArgs {
             zone: self.zone.clone(),
             node: self.node.clone(),
             controllers: self.controllers.clone(),
+            leader_in: self.leader_in.iter().map(|place| place.trim().to_owned()).collect(),
             down: self.down.clone(),
         }
     }

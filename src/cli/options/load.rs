@@ -7,7 +7,7 @@ use quorate_compare::Rates;
 use quorate_databases::driver::VALUE_SIZE_MAX;
 use quorate_harness::generator::KeyDistribution;
 use quorate_harness::support::time::{Nanos, parse_duration};
-use quorate_workload::guarantee::Wanted;
+use quorate_workload::guarantee::{LatencyLimit, Wanted};
 
 use crate::cli::options::number::{number, number_in, rate};
 use crate::cli::options::requirements::given_percentile;
@@ -19,10 +19,13 @@ pub(in crate::cli) struct LoadArgs {
     /// Double the rate until each configuration is saturated, and find the highest that it sustains.
     #[arg(long)]
     sweep: bool,
-    /// Find the highest rate at which reads and writes stay within this latency, such as 20ms. Implies --sweep, unless
-    /// there is a --rate or the cluster already runs.
+    /// Maximum latency in each outage that you name, such as 20ms or read=20ms,write=250ms. With --sweep, the highest rate
+    /// within it is found.
+    #[arg(long, value_name = "TIME")]
+    max_latency: Option<LatencyLimit>,
+    /// Longest time without a successful write in a failover, such as 3s. It implies --nemesis leader-killed,leader-cut-off.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
-    max_latency: Option<Nanos>,
+    max_downtime: Option<Nanos>,
     /// The percentile that --max-latency applies to.
     #[arg(long, value_name = "PERCENT", default_value_t = 99.0, value_parser = percentile, requires = "max_latency")]
     percentile: f64,
@@ -36,6 +39,7 @@ impl LoadArgs {
     pub(in crate::cli) fn add_to(&self, wanted: Wanted) -> Wanted {
         Wanted {
             max_latency: self.max_latency,
+            max_downtime: self.max_downtime,
             percentile: given_percentile(self.percentile),
             clients_in: self.clients_in.clone(),
             ..wanted
@@ -117,6 +121,30 @@ impl TrafficArgs {
             token_aware: self.token_aware,
             multiplex: self.multiplex,
         }
+    }
+}
+
+// The part of these that `explain` takes for its simulation.
+#[derive(Debug, Clone, Args)]
+pub(in crate::cli) struct SimulatedTrafficArgs {
+    /// Simulated operations per second (default: 500 or less).
+    #[arg(long, value_name = "PER_SECOND", value_parser = rates, allow_negative_numbers = true)]
+    rate: Option<Rates>,
+    /// Number of simulated keys (default: 5).
+    #[arg(long, value_name = "COUNT", value_parser = number::<i64>)]
+    keys: Option<i64>,
+    /// How often each key is used (default: uniform).
+    #[arg(long, value_enum)]
+    distribution: Option<KeyDistribution>,
+    /// Number of simulated operations in each round (default: 1000).
+    #[arg(long, value_name = "COUNT", value_parser = number::<i64>)]
+    ops: Option<i64>,
+}
+
+impl SimulatedTrafficArgs {
+    pub(in crate::cli) fn plain(&self) -> Traffic {
+        let Self { rate, keys, distribution, ops } = self.clone();
+        Traffic { rate, keys, distribution, ops, ..Traffic::default() }
     }
 }
 

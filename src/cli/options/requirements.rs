@@ -9,8 +9,7 @@ use quorate_commands::request::faults::Faults;
 use quorate_commands::request::wanted::share;
 use quorate_commands::request::{Cluster, Request};
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::time::{Nanos, parse_duration};
-use quorate_workload::guarantee::{Wanted, required_model};
+use quorate_workload::guarantee::{LatencyLimit, Wanted, required_model};
 
 use super::number::{number, number_in};
 use crate::cli::options::named::add_named;
@@ -43,7 +42,7 @@ pub(in crate::cli) struct SafetyArgs {
     pub(in crate::cli) consistency: Option<String>,
     #[command(flatten)]
     pub(in crate::cli) tolerance: ToleranceArgs,
-    /// Maximum share of stale reads while there are no faults, such as 0.01.
+    /// Maximum share of stale reads, also in each outage that you name, such as 0.01.
     #[arg(long, value_name = "SHARE", value_parser = share)]
     max_stale: Option<f64>,
 }
@@ -52,9 +51,9 @@ pub(in crate::cli) struct SafetyArgs {
 pub(in crate::cli) struct RequirementArgs {
     #[command(flatten)]
     pub(in crate::cli) safety: SafetyArgs,
-    /// Maximum simulated latency of reads and of writes, such as 20ms.
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
-    pub(in crate::cli) max_latency: Option<Nanos>,
+    /// Maximum simulated latency in each outage that you name, such as 20ms or read=20ms,write=250ms.
+    #[arg(long, value_name = "TIME")]
+    pub(in crate::cli) max_latency: Option<LatencyLimit>,
     /// The percentile that --max-latency applies to.
     #[arg(long, value_name = "PERCENT", default_value_t = 99.0)]
     pub(in crate::cli) percentile: f64,

@@ -36,7 +36,7 @@ pub(in crate::cli) struct TargetArgs {
     connect: Option<String>,
     #[command(flatten)]
     containers: ContainerArgs,
-    /// Fail if clients of a cluster that already runs go longer than this without a successful read, or write.
+    /// Fail if clients go longer than this without a successful read, or write, while enough nodes are up and connected.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_downtime: Option<Nanos>,
     /// Print what would be done, and fail if that would be refused. It writes nothing. `run` needs --connect for it.
@@ -203,10 +203,10 @@ impl TargetArgs {
             wanted: Wanted {
                 consistency: self.condition.clone(),
                 clients_in: self.clients_in.clone(),
+                max_downtime: self.max_downtime,
                 ..self.tolerance.wanted()
             },
             expect: self.expect.clone(),
-            max_downtime: self.max_downtime,
             is_dry_run: self.dry_run,
         };
         Ok(request.with_requirements_of_files())

@@ -1,14 +1,15 @@
 //! The simulation with which `explain` and `recommend` measure settings.
 
-use anyhow::{Result, bail};
+use anyhow::{Error, Result, bail};
 use quorate_compare::recommend::{Candidate, Goal};
-use quorate_compare::{Backend, Benchmark, Length, Results, Row, Scenario, Step, Undecided};
+use quorate_compare::{Backend, Benchmark, Demands, Length, Objective, Results, Row, Scenario, Step, Undecided};
 use quorate_harness::generator::Mix;
 use quorate_harness::support::rng::Seed;
 use quorate_workload::guarantee::{Requirements, Wanted};
 use quorate_workload::{File, Overrides, Workload};
 
 use crate::comparison::simulated::{resolve, with_limits};
+use crate::comparison::sites::Placed;
 use crate::interrupt::Interrupt;
 use crate::progress::Progress;
 use crate::request::Request;
@@ -39,19 +40,20 @@ pub fn goal(wanted: &Wanted, theory: Requirements, reads: f64) -> Result<Goal> {
 }
 
 impl Simulation {
-    /// The clusters of the candidates, with the clients and the network of the question.
+    /// The clusters of the candidates, with the clients and the network of the question. Those that are `placed`, by their
+    /// index, get a column in the table of outages.
     pub fn plan(
         self,
         request: &Request,
-        candidates: &[Candidate],
-        reads: f64,
+        (candidates, placed): (&[Candidate], &dyn Fn(usize) -> Option<Placed>),
+        goal: &Goal,
     ) -> Result<Benchmark> {
         let matrix = request.cluster.latencies.as_deref().map(measured).transpose()?;
         let base = with_limits(File::standard(), matrix.as_ref());
         // At least one operation in a thousand is a read, and one a write.
-        let read = ((reads * 1000.0) as u32).clamp(1, 999);
-        let (mut clusters, mut zones) = (Vec::new(), Vec::new());
-        for candidate in candidates {
+        let read = ((goal.reads * 1000.0) as u32).clamp(1, 999);
+        let (latencies, mut rows) = (request.cluster.latencies.as_deref().zip(matrix.as_ref()), Vec::new());
+        for (place, candidate) in candidates.iter().enumerate() {
             let mut file = base.clone();
             file.like(&candidate.config)?;
             let overrides =
@@ -59,14 +61,19 @@ impl Simulation {
             let mut workload =
                 Workload { name: candidate.config.system.clone(), ..resolve(file, overrides)? };
             workload.clients.registers.mix = Mix { read, write: 1000 - read, cas: 0 };
-            zones.push(match (&request.cluster.latencies, &matrix) {
-                (Some(path), Some(matrix)) => apply(&mut workload, path, matrix)?,
-                _ if workload.config.data_centres.len() > 1 => workload.config.data_centres.clone(),
-                _ => Vec::new(),
+            let zones = match latencies {
+                Some((path, matrix)) => apply(&mut workload, path, matrix)?,
+                None if workload.config.data_centres.len() > 1 => workload.config.data_centres.clone(),
+                None => Vec::new(),
+            };
+            let row = Row { leader_in: candidate.leader.clone().map(|(place, _)| place), ..Row::new(workload, zones) };
+            rows.push(match placed(place) {
+                Some(placed) => placed.add_to(row, latencies)?,
+                None => row,
             });
-            clusters.push(workload);
         }
-        if let (Some(zone), Some(zones)) = (&request.wanted.clients_in, zones.first())
+        if let (Some(zone), Some(Row { zones, site, .. })) = (&request.wanted.clients_in, rows.first())
+            && site.as_ref().is_none_or(|site| site.links.node_in(zone).is_none())
             && !zones.iter().any(|one| one.name == *zone)
         {
             let names: Vec<&str> = zones.iter().map(|zone| zone.name.as_str()).collect();
@@ -77,15 +84,19 @@ impl Simulation {
             }
             bail!("--clients-in {zone}: expected {}", names.join(" or "));
         }
-        let has_links = clusters.iter().all(|cluster| cluster.config.n > 1);
+        let has_links = rows.iter().all(|row| row.workload.config.n > 1);
         let partitioned = has_links.then_some(Scenario::Partitioned);
-        let rows = clusters.into_iter().zip(zones).map(|(cluster, zones)| Row::new(cluster, zones));
         Ok(Benchmark {
             scenarios: [Scenario::Healthy].into_iter().chain(partitioned).collect(),
             rounds: self.rounds,
             seed: self.seed,
             length: Length::Operations,
-            ..Benchmark::new(rows.collect(), Backend::Simulated)
+            objective: goal.latency.map(|latency| Objective { latency, quantile: goal.quantile }),
+            demands: Demands {
+                theory: Some(goal.theory.clone()),
+                ..Demands::of(&request.wanted, Requirements::default()).map_err(Error::msg)?
+            },
+            ..Benchmark::new(rows, Backend::Simulated)
         })
     }
 

@@ -92,7 +92,7 @@ impl Traffic {
 
     /// Gives the simulation of a recommendation this load. Its rows already have the share of reads.
     pub fn simulate(&self, plan: &mut Benchmark) -> Result<()> {
-        let load = LoadOptions { traffic: self.clone(), ..LoadOptions::default() };
+        let load = LoadOptions { traffic: self.clone(), objective: plan.objective, ..LoadOptions::default() };
         load.set_up(plan)?;
         if plan.rates.are_several() {
             bail!("--rate has several rates; expected one, or `quorate compare`");
@@ -179,12 +179,6 @@ impl LoadOptions {
         Self { traffic, sweep, objective, clients_in: wanted.clients_in.clone() }
     }
 
-    /// A limit on latency applies at the rate of the traffic, and starts no sweep.
-    pub fn at_one_rate(mut traffic: Traffic, wanted: &Wanted) -> Self {
-        traffic.rate.get_or_insert(Rates::Usual);
-        Self::new(traffic, false, wanted)
-    }
-
     /// The usual load, from the nodes of a zone.
     pub fn in_zone(clients_in: Option<String>) -> Self {
         Self { clients_in, ..Self::default() }
@@ -213,11 +207,9 @@ impl LoadOptions {
 
     /// The loads for a cluster that does or does not already run.
     pub fn rates(&self, is_existing: bool) -> Result<Rates> {
-        let sweeps =
-            self.sweep || self.objective.is_some() && self.traffic.rate.is_none() && !is_existing;
         let from = match self.traffic.rate.clone() {
             Some(sweep @ Rates::Sweep { .. }) => return Ok(sweep),
-            rates if !sweeps => return Ok(rates.unwrap_or(Rates::Usual)),
+            rates if !self.sweep => return Ok(rates.unwrap_or(Rates::Usual)),
             _ if is_existing => {
                 bail!(
                     "--sweep would saturate a cluster that others may use; expected a limit, such as --rate 100..5k"

@@ -8,6 +8,7 @@ mod real;
 mod session;
 pub mod shards;
 pub mod simulated;
+pub mod sites;
 
 use std::path::{Path, PathBuf};
 
@@ -20,6 +21,7 @@ use quorate_harness::simulator::ServiceTimes;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{MILLISECOND, Nanos};
 use quorate_platform::leftovers::TempDir;
+use quorate_run::runner::Failover;
 use quorate_run::support::shard::Shard;
 use quorate_workload::guarantee::{Missed, Wanted};
 
@@ -35,6 +37,9 @@ use crate::request::{NamedFile, Request};
 const SERVICE_TIME: Nanos = MILLISECOND / 50;
 /// The most rounds that are simulated, and the rounds of a real system or a sweep.
 const ROUNDS: [u32; 2] = [20, 5];
+/// The rounds beside a table of outages or failovers. They test the guarantees, whereas the table has the figures.
+const ROUNDS_BESIDE_TABLE: u32 = 3;
+const FAILOVERS: u32 = 10;
 
 /// One request for each combination of the values in some lists, and how these are measured. Each further field is the
 /// option of the same name.
@@ -52,6 +57,8 @@ pub struct Comparison {
     pub program: Vec<PathBuf>,
     pub factors: Option<Factors>,
     pub conditions: Vec<Scenario>,
+    /// The further conditions of `--nemesis`.
+    pub failovers: Vec<Failover>,
     pub lost_writes: bool,
     pub service_time: Option<Nanos>,
     pub node_model: Option<PathBuf>,
@@ -174,11 +181,16 @@ impl Comparison {
         }
         self.load.set_up(&mut plan)?;
         let is_long = plan.is_real() || plan.rates.are_several();
+        (plan.failovers, plan.failover_count) = (self.failovers_of(&plan)?, self.rounds.unwrap_or(FAILOVERS));
         plan.scenarios = self.scenarios(&plan, is_long)?;
         for row in &mut plan.rows {
             row.note_omissions(&plan.scenarios);
         }
-        (plan.rounds, plan.seed) = (self.rounds.unwrap_or(ROUNDS[usize::from(is_long)]), self.seed);
+        let has_table = plan.has_outages() && plan.is_simulated() || !plan.failovers.is_empty();
+        let is_gated = self.baseline.is_some() || self.save.is_some() || plan.rows.iter().any(|row| row.build.is_some());
+        let usual = if has_table && !is_gated { ROUNDS_BESIDE_TABLE } else { ROUNDS[usize::from(is_long)] };
+        let has_only_failovers = !self.failovers.is_empty() && self.conditions.is_empty() && !is_gated;
+        (plan.rounds, plan.seed) = (self.rounds.filter(|_| !has_only_failovers).unwrap_or(usual), self.seed);
         plan.counts_losses = self.counts_losses(&plan)?;
         let predicts = plan.scenarios.contains(&Scenario::Healthy)
             && plan.rows.iter().any(|row| row.model.is_some());
@@ -198,8 +210,13 @@ impl Comparison {
         }
         self.split(&mut plan)?;
         // Without the rule of its database, a verdict on a real cluster would be a guess.
+        let is_of_theory = |missed: &Missed| match missed {
+            Missed::Latency | Missed::Downtime => false,
+            Missed::Durability => plan.failovers.is_empty(),
+            _ => true,
+        };
         let is_unknown = plan.is_real() && plan.rows.iter().any(|row| row.answer.is_none());
-        if is_unknown && plan.demands.stated.iter().any(|missed| *missed != Missed::Latency)
+        if is_unknown && plan.demands.stated.iter().any(is_of_theory)
             || plan.is_real() && plan.requirements().zones.contains(&Domain::Rack)
         {
             bail!(
@@ -214,6 +231,28 @@ impl Comparison {
         let lacks_gate =
             self.baseline.is_none() && (self.tolerance.is_some() || self.max_rounds.is_some());
         !lacks_gate && TempDir::anywhere().is_ok_and(|scratch| self.plan(scratch.path()).is_ok())
+    }
+
+    /// The failovers that were asked for, or else all that a limit on downtime applies to.
+    pub(super) fn asked_failovers(&self) -> Vec<Failover> {
+        let is_implied = self.failovers.is_empty() && self.request.wanted.max_downtime.is_some();
+        Failover::ALL.into_iter().filter(|kind| is_implied || self.failovers.contains(kind)).collect()
+    }
+
+    fn failovers_of(&self, plan: &Benchmark) -> Result<Vec<Failover>> {
+        let all = self.asked_failovers();
+        for Row { workload, .. } in plan.rows.iter().filter(|_| !all.is_empty()) {
+            if workload.config.n < 2 {
+                bail!("a single node has no other to take over; expected more nodes for a failover");
+            }
+            if ![Object::Register, Object::Log].contains(&workload.clients.registers.object) {
+                bail!("only registers and logs can be searched for a write; expected `quorate run` for the failovers of a queue");
+            }
+            if self.shard.is_some() {
+                bail!("--shard: each shard would fail the leader by itself; expected failovers without shards");
+            }
+        }
+        Ok(all)
     }
 
     fn counts_losses(&self, plan: &Benchmark) -> Result<bool> {
@@ -234,7 +273,7 @@ impl Comparison {
             && plan.scenarios.len() > 1
             && plan.rows.iter().all(Row::has_writes);
         let is_usual = is_usual
-            || plan.rows.iter().all(Row::has_writes)
+            || plan.failovers.is_empty() && plan.rows.iter().all(Row::has_writes)
                 && (self.files.len() > 1 || plan.rows.iter().any(has_settings));
         match plan.rows.iter().find_map(obstacle) {
             Some(why) if self.lost_writes => bail!("--lost-writes: {why}"),
@@ -278,9 +317,12 @@ impl Comparison {
             && !plan.rates.are_several()
             && plan.rows.iter().all(has_settings);
         let is_asked = |one: &Scenario| match self.conditions.as_slice() {
+            // Other runs test what is required.
+            [] if !plan.failovers.is_empty() || plan.objective.is_some() => *one == Scenario::Healthy,
             [] if slows_node => [Scenario::Healthy, Scenario::OneSlowNode].contains(one),
             [] => *one == Scenario::Healthy || has_links && !is_long && *one != Scenario::NodeDown,
-            conditions => conditions.contains(one),
+            // The table of outages begins with it.
+            conditions => conditions.contains(one) || *one == Scenario::Healthy && plan.is_real() && plan.has_outages(),
         };
         Ok(Scenario::ALL.into_iter().filter(is_asked).collect())
     }

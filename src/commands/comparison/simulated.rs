@@ -17,9 +17,10 @@ use quorate_harness::world::WorldKind;
 use quorate_workload::guarantee::Question;
 use quorate_workload::{File, Overrides, Workload};
 
+use crate::comparison::sites::{Placed, needs_table};
 use crate::comparison::{Comparison, World};
 use crate::prepare::worlds::reject_unsupported;
-use crate::request::database::Vocabulary;
+use crate::request::database::{DatabaseOptions, Vocabulary};
 use crate::request::latencies::apply;
 use crate::request::sizes::{deployment_of, model};
 
@@ -30,9 +31,12 @@ const TIMEOUT: u64 = 100;
 /// Effectively unlimited, since runs end after a number of operations.
 const TIME_LIMIT: Nanos = 24 * 3600 * SECOND;
 
+/// The whole cluster of a row, and the place of its leader if the rows have several.
+type Described = (Deployment, Option<String>);
+
 /// The simulated clusters of a database.
 struct Databases {
-    rows: Vec<(Workload, Deployment)>,
+    rows: Vec<(Workload, Described)>,
     /// What these leave out.
     notes: Vec<String>,
 }
@@ -178,23 +182,26 @@ impl Comparison {
             all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
         }
         let question = self.question(&base)?;
-        let row = |(mut workload, deployment): (Workload, Option<Deployment>)| {
+        let latencies = self.request.cluster.latencies.as_deref().zip(measured);
+        let row = |(mut workload, described): (Workload, Option<Described>)| {
+            let (deployment, leader_in) = described.map_or((None, None), |(deployment, place)| (Some(deployment), place));
             if nodes.is_some() {
                 NodeModel::prepare(&mut workload);
             }
-            let zones =
-                place(&mut workload, self.request.cluster.latencies.as_deref().zip(measured))?;
+            let zones = place(&mut workload, latencies)?;
             let zones = if zones.len() > 1 { zones } else { Vec::new() };
             if self.world == World::Processes {
                 reject_unsupported(&workload, WorldKind::Processes)?;
             }
             let size = workload.like.as_ref().map(|database| database.choice().size());
-
-            let mut row = Row { size, ..Row::new(workload, zones) };
+            let mut row = Row { size, leader_in, ..Row::new(workload, zones) };
             // A plan shows no guarantees, and those of thousands of quorums take seconds.
             if deployment.is_some() || !self.request.is_dry_run {
                 let deployment = deployment.map_or_else(|| deployment_of(&row.workload), Ok)?;
                 row = row.explained(&deployment, &question).map_err(Error::msg)?;
+                if needs_table(&deployment.topology, &self.request.wanted) {
+                    row = Placed::of(deployment, question.clone())?.add_to(row, latencies)?;
+                }
             }
             self.load.finish(&base, row)
         };
@@ -224,6 +231,11 @@ impl Comparison {
         more.into_iter().filter(is_durable).collect()
     }
 
+    /// The place of the leader of a row, if the rows have several.
+    pub(super) fn varied_leader(&self, row: &DatabaseOptions) -> Option<String> {
+        row.leader_in.first().filter(|_| self.request.cluster.database.leader_in.len() > 1).cloned()
+    }
+
     /// Every requested combination of the settings of a database, with each of these numbers of nodes.
     fn databases(&self, base: &File, sizes: &[i64]) -> Result<Databases> {
         let like = self.request.cluster.like.as_deref();
@@ -236,7 +248,7 @@ impl Comparison {
         } else {
             sizes.iter().map(|n| vec![n.to_string()]).collect()
         };
-        let (mut all, mut notes): (Vec<(Workload, Deployment)>, Vec<String>) = Default::default();
+        let (mut all, mut notes): (Vec<(Workload, Described)>, Vec<String>) = Default::default();
         for database in self.request.cluster.database.with_factors(self.factors.as_ref()) {
             for counts in &counts {
                 let deployment = database.without_settings().deployment(like, counts.clone());
@@ -255,15 +267,18 @@ impl Comparison {
                         model(&settings.options(like, counts.clone())?, &mut file)?;
                     let name = like.unwrap_or(&deployment.system).to_ascii_lowercase();
                     let workload = Workload { name, ..resolve(file, self.load.overrides())? };
+                    // The table of outages has what the model of one key leaves out.
+                    let has_table = needs_table(&deployment.topology, &self.request.wanted);
+                    let left_out = simulated_workload(&deployment).map_err(Error::msg)?.1.filter(|_| has_table);
                     for note in new {
-                        if !notes.contains(&note) {
+                        if !notes.contains(&note) && Some(&note) != left_out.as_ref() {
                             notes.push(note);
                         }
                     }
-                    Ok((workload, deployment))
+                    Ok((workload, (deployment, self.varied_leader(settings))))
                 })?;
                 for model in models {
-                    if all.iter().all(|(other, _)| *other != model.0) {
+                    if all.iter().all(|(other, (_, leader))| *other != model.0 || *leader != model.1.1) {
                         all.push(model);
                     }
                 }

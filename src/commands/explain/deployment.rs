@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, anyhow, bail};
-use quorate_compare::recommend::{Candidate, Contest};
-use quorate_databases::cluster::{Deployment, Unknown};
+use quorate_databases::cluster::Deployment;
 use quorate_databases::settings::DatabaseConfig;
 use quorate_explain::{
     Asked, Conclusion, Lint, Options, Review, Search, answers_to, check_remedies, conclude,
@@ -12,16 +11,16 @@ use quorate_explain::{
 };
 use quorate_harness::support::warnings;
 use quorate_output::report::{
-    Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements, steps_facts,
-    unmet_in_simulation,
+    self, Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements, steps_facts,
 };
 use quorate_run::answer::{Answer, Facts, Rank};
 use quorate_run::judge::{Headline, gate};
 use quorate_workload::Workload;
-use quorate_workload::guarantee::{Question, Requirements, Unmet};
+use quorate_workload::guarantee::{Question, Requirements};
 
 use crate::Reply;
 use crate::comparison::candidates::goal;
+use crate::explain::outages::Outages;
 use crate::explain::{Advise, Explain, Lack, Replied};
 use crate::files::{OutputFile, after_verdict, with_checksum};
 use crate::request::subject::under_faults;
@@ -68,11 +67,11 @@ impl Explain {
         self.needs_rule() || self.has_page || self.has_junit
     }
 
-    fn has_requirement(&self) -> bool {
+    pub(super) fn has_requirement(&self) -> bool {
         self.request.wanted.has_requirement_of_theory() || self.request.wanted.has_limit()
     }
 
-    fn theory(&self) -> Result<Requirements> {
+    pub(super) fn theory(&self) -> Result<Requirements> {
         self.request.wanted.alone().map_err(Error::msg)
     }
 
@@ -82,7 +81,7 @@ impl Explain {
             || self.html.is_some()
             || self.has_requirement()
             || self.request.wanted.clients_in.is_some()
-            || self.request.cluster.latencies.is_some()
+            || self.is_timed()
     }
 
     /// Whether the runbook of a server with unknown quorums is safe.
@@ -112,10 +111,7 @@ impl Explain {
             ("--change", !self.change.is_empty()),
             ("--html", self.html.is_some()),
             ("--clients-in", self.request.wanted.clients_in.is_some()),
-            (
-                "a simulation",
-                self.request.wanted.has_limit() || self.request.cluster.latencies.is_some(),
-            ),
+            ("a simulation", self.is_timed()),
         ];
         all.into_iter().find(|(_, is_given)| *is_given).map(|(name, _)| name)
     }
@@ -153,46 +149,6 @@ impl Explain {
         self.html.as_ref().map_or(Ok(()), |path| path.write(&drawn.page(answer)))
     }
 
-    /// Adds what each group misses in a simulation, and returns what stays unknown; `None` if it was stopped.
-    fn simulate(
-        &self,
-        review: &Review,
-        circumstances: &Circumstances<'_>,
-        unmet: &mut [Vec<Unmet>],
-    ) -> Result<Option<Vec<Unknown>>> {
-        let groups = review.groups.iter().enumerate().filter(|(_, group)| !group.is_only_needed);
-        let (places, candidates): (Vec<usize>, Vec<Candidate>) = groups
-            .filter_map(|(place, group)| Some((place, Candidate::of(&group.answer, Vec::new())?)))
-            // The gate is inconclusive for the others.
-            .filter(|(_, candidate)| candidate.untimed().is_none())
-            .unzip();
-        if candidates.is_empty() {
-            return Ok(Some(Vec::new()));
-        }
-        let requirements = &goal(&self.request.wanted, self.theory()?, circumstances.reads)?;
-        let plan = &self.simulation.plan(&self.request, &candidates, circumstances.reads)?;
-        let zone = self.request.wanted.clients_in.as_deref();
-        let contest = Contest { candidates: &candidates, plan, requirements, zone };
-
-        let comparison =
-            self.simulation.run(plan, "simulating", &|results| contest.with_unknowns(results))?;
-        let mut unknowns = Vec::new();
-        for ((standing, candidate), place) in
-            contest.standings(&comparison).iter().zip(&candidates).zip(places)
-        {
-            unmet[place].extend(unmet_in_simulation(standing, candidate, requirements));
-            unknowns.extend(standing.entry.unknown.iter().map(|missed| {
-                let question = format!(
-                    "the limit on {} is met: {}",
-                    missed.name(),
-                    standing.uncertainty(*missed)
-                );
-                Unknown::opaque(question, "raise --rounds, or choose a limit that is further away")
-            }));
-        }
-        Ok((!comparison.is_interrupted).then_some(unknowns))
-    }
-
     /// What is required, in words.
     fn required(&self, reads: f64) -> Result<Required> {
         let mut required = Required::of(&self.theory()?);
@@ -224,12 +180,9 @@ impl Explain {
         deployment: &Deployment,
         circumstances: &Circumstances<'_>,
     ) -> Result<Replied> {
-        if self.request.cluster.latencies.is_some() && !self.request.wanted.has_limit() {
-            bail!("--latencies is for a simulation; expected --max-latency or --max-stale as well");
-        }
-        if !self.change.is_empty() && self.request.wanted.has_limit() {
+        if !self.change.is_empty() && self.is_timed() {
             bail!(
-                "--change judges the steps of a change; expected limits on latency and stale reads with the new settings, without it"
+                "--change judges the steps of a change; expected latencies and limits with the new settings, without it"
             );
         }
         let mut question = self.request.for_clients(deployment, circumstances.question.clone())?;
@@ -249,19 +202,16 @@ impl Explain {
             is_test: false,
         };
         let mut answers = answers_to(deployment, review, &question, asked).map_err(Error::msg)?;
-        if let Some(unmet) = answers.unmet.as_mut().filter(|_| self.request.wanted.has_limit()) {
-            let Some(undecided) = self.simulate(review, circumstances, unmet)? else {
-                let headline = Headline::inconclusive("stopped before the simulation was complete");
-                let json = serde_json::json!({ "headline": headline });
-                return Ok(Reply::new(
-                    &deployment.system,
-                    Answer::new(headline, Facts::default()),
-                    json,
-                )
-                .into());
-            };
-            answers.undecided = undecided;
+        let mut outages = self.outages(deployment, review, &question, circumstances.reads)?;
+        if outages.is_interrupted {
+            let headline = Headline::inconclusive("stopped before the simulation was complete");
+            let json = serde_json::json!({ "headline": headline });
+            return Ok(Reply::new(&deployment.system, Answer::new(headline, Facts::default()), json).into());
         }
+        if let Some(unmet) = &mut answers.unmet {
+            outages.unmet.drain(..).for_each(|(group, one)| unmet[group].push(one));
+        }
+        answers.undecided.append(&mut outages.unknowns);
         if let Some(path) = &self.save {
             let Some(runbook) = answers.change.as_ref().and_then(|it| it.runbook.as_ref()) else {
                 bail!(
@@ -294,15 +244,17 @@ impl Explain {
             review,
             required,
             answers,
+            outages: outages.facts.clone(),
             conclusion,
             is_detailed: self.details,
         };
-        self.show(&explained, circumstances, search)
+        self.show(&explained, &outages, circumstances, search)
     }
 
     fn show(
         &self,
         explained: &Explained<'_>,
+        outages: &Outages,
         circumstances: &Circumstances<'_>,
         search: Search<'_>,
     ) -> Result<Replied> {
@@ -312,6 +264,10 @@ impl Explain {
             let mut answer = Explained { is_detailed, ..explained.clone() }.answer();
             answer.facts.append(figures.clone());
             answer.facts.warn(&warnings::so_far());
+            if self.has_page || self.html.is_some() {
+                let topology = &explained.deployment.topology;
+                answer.facts.add(Rank::Background, report::review(topology, outages.links.as_ref(), &self.command));
+            }
             answer
         };
         let mut answer = answer_of(self.is_detailed);
@@ -334,7 +290,10 @@ impl Explain {
                 self.draw(explained, &answer, search.question, circumstances.svg)
             });
         }
-        let json = if circumstances.has_json_of_model { model } else { explained.json(model) };
+        let mut json = if circumstances.has_json_of_model { model } else { explained.json(model) };
+        if let Some(cases) = &outages.json {
+            json["outages"] = cases.clone();
+        }
         Ok(Replied {
             in_full: self.has_page.then(|| answer_of(true)),
             annotations: None,

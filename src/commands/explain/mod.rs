@@ -1,6 +1,7 @@
 //! `quorate explain`.
 
 mod deployment;
+mod outages;
 pub mod quorums;
 pub mod repository;
 mod subject;
@@ -26,6 +27,7 @@ use serde_json::{Value, json};
 
 use crate::Reply;
 use crate::comparison::candidates::Simulation;
+use crate::comparison::load::Traffic;
 use crate::explain::deployment::Circumstances;
 use crate::explain::quorums::{
     FigureOptions, QuorumOptions, SearchOptions, StrategyOptions, named, zones,
@@ -45,6 +47,9 @@ pub struct Explain {
     pub search: SearchOptions,
     pub repository: RepositoryOptions,
     pub simulation: Simulation,
+    pub traffic: Traffic,
+    /// As the user has typed it, for a page.
+    pub command: String,
     pub restart: bool,
     pub change: Vec<(String, String)>,
     pub save: Option<OutputFile>,
@@ -307,7 +312,14 @@ fn of_model(
         (json["r"], json["w"]) = (r.into(), w.into());
     }
     let mut facts = Facts::default();
-    if let Some(figures) = figures.filter(|figures| !figures.is_empty()) {
+    // Otherwise one name would mean two nodes in one answer.
+    let is_elsewhere = |(node, name): (usize, &String)| {
+        let centre = workload.config.data_centres.iter().find(|zone| zone.nodes.contains(node));
+        let mut own = deployment.topology.nodes.iter().filter(|own| own.name == *name);
+        centre.is_some_and(|centre| own.all(|own| own.region != centre.name))
+    };
+    let has_own_names = !workload.node_names.iter().enumerate().any(is_elsewhere);
+    if let Some(figures) = figures.filter(|figures| !figures.is_empty() && (is_asked || has_own_names)) {
         let rank = Rank::Decides.only_if(is_asked);
         facts.heading(rank, "The quorums that simulate one key:");
         facts.append_at_most(rank, figures);

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
+use quorate_compare::outages::RoundTrips;
 use quorate_harness::latency::LatencyMatrix;
 use quorate_harness::protocol::NodeId;
 use quorate_harness::quorum::{NodeSet, Zone};
@@ -15,6 +16,15 @@ use quorate_workload::Workload;
 /// The time that stands in the place of a file, such as `40ms`.
 fn one_time(path: &Path) -> Option<Nanos> {
     path.to_str().filter(|_| !path.exists()).and_then(|word| parse_duration(word).ok())
+}
+
+/// What the user has said about distances, with the file or the time that `measured` was read from.
+pub fn round_trips<'m>(given: Option<(&Path, &'m LatencyMatrix)>) -> RoundTrips<'m> {
+    match given {
+        None => RoundTrips::OfWorkload,
+        Some((path, measured)) if one_time(path).is_some() => RoundTrips::One(measured),
+        Some((_, measured)) => RoundTrips::Table(measured),
+    }
 }
 
 /// Reads a file of round-trip times, or one time.

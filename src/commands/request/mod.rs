@@ -39,7 +39,6 @@ pub struct Request {
     pub wanted: Wanted,
     /// The expected outcome, which replaces the default requirement.
     pub expect: Option<String>,
-    pub max_downtime: Option<Nanos>,
     /// Whether a cluster that already runs must stay untouched.
     pub is_dry_run: bool,
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use anyhow::{Error, Result, bail};
 use quorate_explain::Options;
 use quorate_harness::support::rng::Seed;
-use quorate_harness::support::time::exact_duration;
 use quorate_harness::world::WorldKind;
 use quorate_run::judge::gate::Shortfall;
 use quorate_workload::guarantee::{Requirements, Wanted};
@@ -105,12 +104,6 @@ impl Request {
             self.cluster.allow_full.refuse()?;
         }
         self.cluster.allow_full.set_up(file);
-        if self.max_downtime.is_some() && !has_system {
-            bail!(
-                "--max-downtime applies to a cluster that already runs; expected --connect, --compose or --kubernetes"
-            );
-        }
-        file.set_of_system("max_downtime", "--max-downtime", self.max_downtime.map(exact_duration));
         self.cluster.containers.set_up(file, &[], (self.cluster.start_timeout, self.is_dry_run))?;
         if let Some(version) = &self.cluster.upgrade_to {
             if !has_system {
@@ -200,6 +193,7 @@ impl Request {
             expect: self.expect.clone().or(expect).or(self.usual_expectation()),
             ..if is_deployment { Overrides::default() } else { sizes.overrides()? }
         });
+        file.wanted.max_downtime = self.wanted.max_downtime.or(file.wanted.max_downtime);
         file.set_object(self.load.object.as_deref());
         let nemesis = self
             .faults

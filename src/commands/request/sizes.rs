@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
 use quorate_databases::cluster::{Deployment, Replication};
+use quorate_databases::topology::{Origin, Topology};
 use quorate_explain::{Options, simulated_workload, simulated_workload_on};
 use quorate_harness::support::warnings::warn;
 use quorate_workload::{File, Overrides, Workload};
@@ -132,6 +133,7 @@ pub fn model(options: &Options, file: &mut File) -> Result<(Deployment, Vec<Stri
     let deployment = options.deployment().map_err(Error::msg)?;
     file.like(&simulated_workload(&deployment).map_err(Error::msg)?.0)?;
     file.node_counts().clone_from(&options.counts);
+    place_leader(&deployment.topology, file)?;
     // Only a runbook gets the nodes without a replica.
     let nodes = file
         .has("runbook")
@@ -144,6 +146,19 @@ pub fn model(options: &Options, file: &mut File) -> Result<(Deployment, Vec<Stri
         notes.extend(read_workload(Path::new(&deployment.system))?.described_store()?.without_run);
     }
     Ok((deployment, notes))
+}
+
+/// Lets the node of a model lead that stands for the primary, if the user has named one.
+fn place_leader(topology: &Topology, file: &mut File) -> Result<()> {
+    let primary = topology.primary().filter(|node| topology.nodes[*node].origins.role == Origin::Given);
+    let Some((primary, Ok(model))) = primary.map(|node| (node, file.resolve())) else { return Ok(()) };
+    let (config, region) = (&model.config, &topology.nodes[primary].region);
+    let centre = config.data_centres.iter().find(|centre| centre.name == *region);
+    let node = centre.and_then(|centre| centre.nodes.iter().next()).unwrap_or(primary % usize::from(config.n));
+    if config.has_leader() && model.script.is_none() {
+        file.set_of_cluster("leader", &model.node_names[node])?;
+    }
+    Ok(())
 }
 
 /// The cluster of a run that no options of a database describe.

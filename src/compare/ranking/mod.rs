@@ -77,6 +77,8 @@ pub struct Entry {
     pub wait: Option<Estimate>,
     /// The share of stale reads; `None` if none was seen.
     pub stale: Option<Estimate>,
+    /// The mean time without writes in a failover, in nanoseconds; `None` if none was timed.
+    pub downtime: Option<Estimate>,
 }
 
 /// Why settings come after the first.
@@ -160,10 +162,16 @@ impl Entry {
         self.stale.is_some_and(|own| other.stale.is_none_or(|theirs| theirs.high < own.low))
     }
 
+    /// Whether their failovers are shown to take longer than those of others.
+    pub fn is_down_longer(&self, other: &Self) -> bool {
+        self.downtime.zip(other.downtime).is_some_and(|(own, theirs)| theirs.high < own.low)
+    }
+
     /// Whether others are as safe, shown to be better in one measured figure, and not shown to be worse in the other.
     fn is_beaten_by(&self, other: &Self) -> bool {
         let is_worse = |one: &Self, other| one.is_slower_by(0.0, other) || one.is_staler(other);
-        self.safety == other.safety && is_worse(self, other) && !is_worse(other, self)
+        let is_beaten = is_worse(self, other) && !is_worse(other, self) && !other.is_down_longer(self);
+        self.safety == other.safety && (is_beaten || self.is_down_longer(other))
     }
 
     pub fn loss(&self, first: &Self) -> Loss {
@@ -181,7 +189,7 @@ impl Entry {
             Some(missed) => Loss::Misses(missed),
             None if is_farther => first.unknown.first().map_or(Loss::Stale, |it| Loss::Misses(*it)),
             None if self.wait.is_none() => Loss::Untimed,
-            None if self.is_slower(first) || self.is_beaten_by(first) && !self.is_staler(first) => {
+            None if self.is_slower(first) || self.is_beaten_by(first) && !self.is_staler(first) && !self.is_down_longer(first) => {
                 Loss::Slower
             }
             None => Loss::Tied,

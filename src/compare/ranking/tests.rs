@@ -28,6 +28,7 @@ fn entry() -> impl Strategy<Value = Entry> {
             capacity: 0.0,
             wait: Some(Estimate { value, low: value - half, high: value + half }),
             stale: None,
+            downtime: None,
         },
     )
 }

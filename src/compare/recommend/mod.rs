@@ -15,10 +15,12 @@ use quorate_harness::promise::{Promise, Survived};
 use quorate_harness::protocol::{Configuration, Durability};
 use quorate_harness::support::time::Nanos;
 use quorate_run::judge::Headline;
-use quorate_workload::guarantee::{Answer, Missed, Question, Requirements, answer_for};
+use quorate_workload::guarantee::{Answer, LatencyLimit, Missed, Question, Requirements, answer_for};
 use quorate_workload::{configuration_of, variations_of};
 
+use super::outages::Judged;
 use super::ranking::{self, Copies, Doubt, Entry, Safety};
+use super::verdict::with_leader;
 use super::{Benchmark, Results};
 
 pub use self::standing::{Contest, Standing};
@@ -28,8 +30,7 @@ pub use self::standing::{Contest, Standing};
 pub struct Goal {
     /// What follows from the settings.
     pub theory: Requirements,
-    /// The maximum latency of reads, and of writes, in nanoseconds.
-    pub latency: Option<Nanos>,
+    pub latency: Option<LatencyLimit>,
     /// The share of reads, and of writes, that this latency applies to.
     pub quantile: f64,
     /// The maximum share of stale reads while there are no faults.
@@ -55,6 +56,8 @@ pub struct Candidate {
     pub survived: Option<Survived>,
     /// The requirements that they miss in theory.
     pub missed: Vec<Missed>,
+    /// The place of the leader and the node there, if that is chosen, too.
+    pub leader: Option<(String, usize)>,
 }
 
 /// The measurements of a candidate.
@@ -72,6 +75,8 @@ pub struct Ranked {
     pub staleness: Option<f64>,
     /// All requirements that the settings miss.
     pub missed: Vec<Missed>,
+    /// What their column in the table of outages shows, if they have one.
+    pub judged: Vec<Judged>,
 }
 
 /// All settings that differ in what they mean for the cluster. Those of the dataset are fixed.
@@ -138,11 +143,19 @@ pub fn candidates_of(
 impl Candidate {
     /// The settings, or that there is nothing to set.
     pub fn name(&self) -> String {
-        match self.config.choice().ok().and_then(|choice| choice.plain_store()) {
+        let settings = match self.config.choice().ok().and_then(|choice| choice.plain_store()) {
             Some(store) => store.quorums(),
             None if self.settings.is_empty() => "the default settings".to_owned(),
             None => self.settings.clone(),
-        }
+        };
+        with_leader(&settings, self.leader.as_ref().map(|(place, _)| &**place))
+    }
+
+    /// The same with the leader on a node in this place.
+    #[must_use]
+    pub fn led_by(mut self, (place, node): (String, usize)) -> Self {
+        self.arguments.extend(["--leader-in".to_owned(), place.clone()]);
+        Self { leader: Some((place, node)), ..self }
     }
 
     /// What the vendor says of these settings, if they are the usual safe ones of a database with several replicas.
@@ -184,6 +197,7 @@ impl Candidate {
             promise: guarantee.promise.clone(),
             survived: Some(Survived { reads: reads as u16, writes: writes as u16 }),
             missed,
+            leader: None,
         })
     }
 }

@@ -1,18 +1,15 @@
 //! What the measurements of candidates mean for their rank.
 
 use quorate_checker::Anomaly;
-use quorate_harness::support::statistics::Estimate;
-use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::percent_in_table;
 use quorate_run::judge::Judgement;
 use quorate_workload::guarantee::Missed;
 
 use super::{Candidate, Goal, Ranked};
+use crate::outages::Column;
 use crate::ranking::{self, Changes, Entry, Within};
-use crate::{Benchmark, ClientStats, Point, Results, Scenario, Times};
-
-/// A simulated load has at least this share of reads, and of writes, even if the user's has none.
-const SHARE_LEAST: f64 = 0.001;
+use crate::sweep::SHARE_LEAST;
+use crate::{Benchmark, ClientStats, Objective, Point, Results, Scenario};
 
 /// A candidate with all that decides its rank.
 #[derive(Debug, Clone)]
@@ -41,7 +38,8 @@ impl Contest<'_> {
         let standing = |place: usize| {
             let own = || results.points.iter().filter(|point| point.row == place);
             let is_broken = own().any(|point| point.measured.judgement == Some(Judgement::Broken));
-            self.standing(place, own().find(|point| point.scenario == Scenario::Healthy), is_broken)
+            let healthy = own().find(|point| point.scenario == Scenario::Healthy);
+            self.standing(place, healthy, results.outages.get(&place), is_broken)
         };
         (0..self.candidates.len()).map(standing).collect()
     }
@@ -53,12 +51,6 @@ impl Contest<'_> {
     /// The candidates whose further rounds may settle which one is best.
     pub fn undecided(&self, results: &Results) -> Vec<usize> {
         ranking::undecided(&self.entries(results))
-    }
-
-    /// The candidates that are shown neither to meet a requirement nor to miss it.
-    pub fn with_unknowns(&self, results: &Results) -> Vec<usize> {
-        let entries = self.entries(results);
-        (0..entries.len()).filter(|place| !entries[*place].unknown.is_empty()).collect()
     }
 
     /// After a short simulation, the candidates that may still be best, and then all others. Each list begins with the most promising.
@@ -90,7 +82,7 @@ impl Contest<'_> {
         ranking::order(&entries).into_iter().map(|place| ranked[place].clone()).collect()
     }
 
-    fn standing(&self, place: usize, healthy: Option<&Point>, is_broken: bool) -> Standing {
+    fn standing(&self, place: usize, healthy: Option<&Point>, column: Option<&Column>, is_broken: bool) -> Standing {
         let (candidate, required) = (&self.candidates[place], self.requirements);
         let zone =
             self.plan.rows[place].zones.iter().position(|it| Some(it.name.as_str()) == self.zone);
@@ -107,18 +99,22 @@ impl Contest<'_> {
         let (mut missed, mut unknown) = (candidate.missed.clone(), Vec::new());
         // Then theory is wrong, or the model of the system.
         missed.extend(is_broken.then_some(Missed::Consistency));
+        let judged = column.map_or_default(|column| column.judged.clone());
+        let objective = required.latency.map(|latency| Objective { latency, quantile: required.quantile });
         let limits = [
-            (Missed::Latency, required.latency.map(|limit| self.is_fast(&seen, limit))),
-            (
-                Missed::Staleness,
-                required.staleness.filter(|_| !is_fresh).map(|it| is_rare(&seen, it)),
-            ),
+            (Missed::Latency, objective.map(|limit| limit.is_kept(&seen, required.reads, true))),
+            (Missed::Staleness, required.staleness.filter(|_| !is_fresh).map(|it| seen.is_rarely_stale(it))),
         ];
+        let mut measured: Vec<(Missed, Within)> = Vec::new();
         for (requirement, within) in limits {
             // The figures of other settings cannot show that these meet a limit.
             let within = within.map(|within| if is_timed { within } else { Within::No });
-            missed.extend((within > Some(Within::Yes)).then_some(requirement));
-            unknown.extend((within == Some(Within::Unknown)).then_some(requirement));
+            measured.extend(within.filter(|_| !is_timed || column.is_none()).map(|within| (requirement, within)));
+        }
+        measured.extend(judged.iter().map(|it| (it.missed, it.within)));
+        for (requirement, within) in measured.into_iter().filter(|(_, within)| *within != Within::Yes) {
+            unknown.extend((within == Within::Unknown && !missed.contains(&requirement)).then_some(requirement));
+            missed.push(requirement);
         }
         missed.sort();
         missed.dedup();
@@ -130,46 +126,25 @@ impl Contest<'_> {
             safety: candidate.safety(),
             changes: candidate.config.choice().map_or_default(|it| Changes::of(&it)),
             capacity: 0.0,
-            wait: timed
-                .and_then(|it| it.measured.typical_wait(zone, required.reads, it.timeout, true)),
+            wait: column.and_then(Column::wait).or_else(|| {
+                timed.and_then(|it| it.measured.typical_wait(zone, required.reads, it.timeout, true))
+            }),
+            downtime: None,
             stale: seen.stale_reads().filter(|share| share.value > 0.0),
         };
         let [reads, writes] = [&seen.reads, &seen.writes].map(|it| it.quantile(required.quantile));
-        let ranked = Ranked { candidate: place, reads, writes, mean, staleness, missed };
+        let ranked = Ranked { candidate: place, reads, writes, mean, staleness, missed, judged };
         let zones = figures.filter(|_| zone.is_none()).map(|all| all.zones.clone());
         Standing { ranked, entry, seen, zones: zones.unwrap_or_default() }
     }
-
-    /// Whether reads and writes are within a limit at the required quantile.
-    fn is_fast(&self, seen: &ClientStats, limit: Nanos) -> Within {
-        let Goal { quantile, reads, .. } = *self.requirements;
-        let within = |(times, share): (&Times, f64)| match times.quantile(quantile) {
-            // No interval bounds a maximum, and the user has no operations of a kind that is so rare.
-            Some(time) if quantile >= 1.0 || share <= SHARE_LEAST => {
-                if time > limit {
-                    Within::No
-                } else {
-                    Within::Yes
-                }
-            }
-            Some(_) => Within::of(times.share_above(limit), 1.0 - quantile),
-            None if seen.reads.count() + seen.writes.count() == 0 => Within::No,
-            None => Within::Unknown,
-        };
-        within((&seen.reads, reads)).max(within((&seen.writes, 1.0 - reads)))
-    }
-}
-
-/// Whether the share of stale reads is within a limit.
-fn is_rare(seen: &ClientStats, limit: f64) -> Within {
-    let none_yet =
-        (seen.writes.count() > 0 && seen.reads.count() == 0).then(|| Estimate::share(0, 0));
-    seen.stale_reads().or(none_yet).map_or(Within::No, |share| Within::of(share, limit))
 }
 
 impl Standing {
     /// What was measured of a requirement that is neither met nor missed, as a clause.
     pub fn uncertainty(&self, missed: Missed) -> String {
+        if let Some(judged) = self.ranked.judged.iter().find(|judged| judged.missed == missed) {
+            return judged.why.clone();
+        }
         let reads = self.seen.reads.count();
         match self.seen.stale_reads().filter(|_| missed == Missed::Staleness) {
             Some(share) => format!(

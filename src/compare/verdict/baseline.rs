@@ -30,7 +30,8 @@ pub struct Baseline {
 
 #[derive(Debug, Clone, Copy, Deserialize)]
 pub(super) struct Limit {
-    pub(super) latency_ns: u64,
+    pub(super) read_ns: Option<u64>,
+    pub(super) write_ns: Option<u64>,
     pub(super) quantile: f64,
 }
 

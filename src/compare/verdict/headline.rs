@@ -28,6 +28,7 @@ impl Compared<'_> {
         let objective = self.plan.objective;
         if objective.is_some()
             && self.regressions.is_none()
+            && !self.plan.has_outages()
             && !self.results.points.iter().any(|point| point.is_borne(objective))
         {
             return Headline::violated("No configuration meets the limit on latency", false);
@@ -170,13 +171,14 @@ impl Compared<'_> {
             text += &format!("; {behind} could not keep up with the load");
         }
         if plan.objective.is_some()
+            && !plan.has_outages()
             && !results.points.iter().any(|point| point.is_borne(plan.objective))
         {
             text += "; none meets the limit on latency";
         }
         Headline::passed(
             pass,
-            text + if plan.scenarios == [Scenario::Healthy] && !plan.counts_losses {
+            text + if plan.scenarios == [Scenario::Healthy] && !plan.counts_losses && plan.failovers.is_empty() && !plan.has_outages() {
                 NO_FAULTS
             } else {
                 ""
@@ -195,6 +197,11 @@ impl Compared<'_> {
         }
         if let Some(failure) = &results.failure {
             return Some(format!("ended early, since {failure}"));
+        }
+        let lacks_runs = results.failovers.len() < self.plan.failovers.len() * self.plan.rows.len()
+            || self.plan.has_outages() && results.outages.is_empty();
+        if results.rounds > 0 && lacks_runs {
+            return Some("stopped before all outages were timed".to_owned());
         }
         if results.rounds == 0 {
             return Some("stopped before the first round was complete".to_owned());

@@ -10,6 +10,7 @@ mod regressions;
 pub use baseline::Baseline;
 pub use choice::{Choice, reasons};
 pub use grid::{Grid, GridCell};
+pub(crate) use names::with_leader;
 pub use names::{Group, database, full_name, row_name};
 pub use regressions::{Gated, Regressions, change, value};
 

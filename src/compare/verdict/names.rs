@@ -37,6 +37,19 @@ pub fn database(row: &Row) -> Option<String> {
 
 /// The name of a configuration within its group, such as `R = 1, W = 2`, `reads = log` or `QUORUM/ONE`.
 pub fn row_name(row: &Row) -> String {
+    with_leader(&settings_name(row), row.leader_in.as_deref())
+}
+
+/// The name of settings, with the place of their leader.
+pub(crate) fn with_leader(settings: &str, place: Option<&str>) -> String {
+    match place {
+        None => settings.to_owned(),
+        Some(place) if settings.ends_with("default settings") => format!("leader in {place}"),
+        Some(place) => format!("{settings}, leader in {place}"),
+    }
+}
+
+fn settings_name(row: &Row) -> String {
     let config = &row.workload.config;
     let like = row.workload.like.as_ref().map(|like| like.settings.clone());
     match (row.label.clone().or(like), &config.system) {

@@ -2,6 +2,7 @@
 
 use quorate_harness::support::wording::{counted, percent_as_option};
 use quorate_run::support::machine;
+use quorate_workload::guarantee::LatencyLimit;
 use serde::Serialize;
 
 use super::names::full_name;
@@ -193,7 +194,7 @@ impl Regressions {
         let (name, now) = (full_name(&plan.rows[row]), capacity(row));
         let old = match baseline {
             Some(old)
-                if old.limit.map(|it| (it.latency_ns, it.quantile))
+                if old.limit.map(|it| (LatencyLimit { read: it.read_ns, write: it.write_ns }, it.quantile))
                     != plan.objective.map(|it| (it.latency, it.quantile)) =>
             {
                 self.undecided

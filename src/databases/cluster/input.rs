@@ -53,6 +53,10 @@ pub enum Otherwise {
     OneDown(Vec<String>),
     /// One of the nodes with data is the only one with this role.
     Alone(Role),
+    /// One zone has most of the nodes with this role, which elect the leader.
+    Electors(Role),
+    /// The leader is in another place.
+    Leader,
     /// The separate controllers run on the hosts of the nodes with data.
     Beside,
     /// Replicas are placed without regard to racks.

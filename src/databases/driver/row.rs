@@ -61,6 +61,8 @@ pub struct Driver {
     pub failover: fn(&View) -> Option<Nanos>,
     /// Whether its users name the modes of reads and writes together, as in `QUORUM/ONE`.
     pub has_levels: bool,
+    /// Whether its first node begins as the primary.
+    pub first_node_leads: bool,
     /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
     /// settings of the database cannot describe such a cluster.
     pub started_with: fn(Modes, &ClusterSpec, u16) -> Option<Given>,
@@ -131,6 +133,7 @@ impl Driver {
             surroundings: &[],
             reported_config: super::started::config_in_modes,
             relies_on: &[],
+            first_node_leads: false,
         }
     }
 

@@ -33,7 +33,7 @@ impl RealCluster {
         }
         Some(Deployment {
             system: settings_of(self.system)?.name.to_owned(),
-            topology: Topology { nodes },
+            topology: Topology { nodes, ..Topology::default() },
             datasets: vec![dataset],
             ..Deployment::default()
         })
@@ -108,7 +108,8 @@ impl RealCluster {
 pub fn config_in_modes(real: &RealCluster, n: u16) -> Option<DatabaseConfig> {
     let spec = real.spec();
     // A model has a replica on each node, in one data centre.
-    if !spec.replicas.is_empty() && spec.replicas != [(String::new(), n)] {
+    let has_factor = real.system.db.settings().iter().any(|setting| setting.name == Setting::REPLICAS);
+    if has_factor && !spec.replicas.is_empty() && spec.replicas != [(String::new(), n)] {
         return None;
     }
     // Where a user can give roles, they change the guarantee, but all nodes of a model hold data and vote.

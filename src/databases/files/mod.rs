@@ -160,7 +160,7 @@ pub fn uniform(nodes: Vec<Node>, mut dataset: Dataset, notes: Vec<String>) -> De
         dataset.origins.replicas = node.origins.member.clone();
     }
     Deployment {
-        topology: Topology { nodes },
+        topology: Topology { nodes, ..Topology::default() },
         datasets: vec![dataset],
         notes,
         ..Deployment::default()

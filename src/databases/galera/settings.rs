@@ -54,6 +54,7 @@ pub(super) static GALERA: Settings = Settings {
         }),
         source: "Galera documentation, \"Quorum components\", wsrep_dirty_reads",
         roles: &[Role::Arbiter],
+        is_multi_primary: true,
         properties: &["weight"],
         native,
         assumes,

@@ -49,7 +49,8 @@ pub(super) static HDFS: Settings = Settings {
             page: "https://hadoop.apache.org/docs/current/hadoop-project-dist/hadoop-hdfs/hdfs-default.xml",
         }),
         source: "Hadoop documentation, \"HDFS architecture\", \"HDFS high availability using the Quorum Journal Manager\"",
-        roles: &[Role::Controller],
+        roles: &[Role::Primary, Role::Controller],
+        electors: |_| Some("journal nodes"),
         places: |_, _| spread(Spread::TwoRacks),
         size_names: &["dfs.replication"],
         assumes: |_, topology| {

@@ -80,6 +80,7 @@ pub(super) static MONGODB: Settings = Settings {
         }),
         source: "MongoDB manual, \"Write concern\", \"Replica set elections\", \"Read preference\"",
         roles: &[Role::Primary, Role::Passive, Role::Learner, Role::Arbiter],
+        reads_avoid_leader: |choice| choice.word(&PREFERENCE).starts_with("secondary"),
         native,
         complete,
         fixed: &[MAJORITY_JOURNALED.option],

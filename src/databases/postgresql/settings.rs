@@ -100,6 +100,8 @@ pub(super) static POSTGRESQL: Settings = Settings {
         }),
         source: "PostgreSQL documentation, synchronous_standby_names, synchronous_commit",
         roles: &[Role::Primary, Role::Passive, Role::Controller],
+        electors: |choice| (!choice.is_on(&NO_FAILOVER)).then_some("members of the failover tool's store (such as Patroni's etcd)"),
+        reads_avoid_leader: |choice| choice.word(&READ).ends_with("standby"),
         native,
         complete,
         label,
@@ -385,7 +387,7 @@ fn weakened<'a>(
 ) -> Option<DatabaseSettings<'a>> {
     let list = standbys(choice);
     let passive = topology.such(|node| node.is(Role::Passive) && list.lists(&node.name)).len();
-    let electable = topology.such(|node| node.is(Role::Voter) || node.is(Role::Primary)).len();
+    let electable = topology.such(Node::may_lead).len();
     let place =
         choice.system.settings.iter().position(|setting| setting.option == COMMIT.option)?;
     let fails_over = electable > 1 && !choice.is_on(&NO_FAILOVER);

@@ -29,6 +29,12 @@ pub struct Behaviour {
     pub converges_after_crashes: bool,
     /// The roles that its nodes may have, besides that of a voter.
     pub roles: &'static [Role],
+    /// What elects its leader, as a plural noun, if that is a quorum of other nodes than its replicas.
+    pub electors: fn(&DatabaseSettings<'_>) -> Option<&'static str>,
+    /// Whether every node takes writes, and has all others order them before it commits.
+    pub is_multi_primary: bool,
+    /// Whether reads go to another node than the leader, even if that is farther away.
+    pub reads_avoid_leader: fn(&DatabaseSettings<'_>) -> bool,
     /// The properties of nodes that only some systems have: `weight` and `group`.
     pub properties: &'static [&'static str],
     /// How it places replicas if there are more nodes.
@@ -189,6 +195,9 @@ impl Behaviour {
         safe: None,
         converges_after_crashes: false,
         roles: &[],
+        electors: |_| None,
+        is_multi_primary: false,
+        reads_avoid_leader: |_| false,
         properties: &[],
         places: everywhere,
         counts_by_region: false,

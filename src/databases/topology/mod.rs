@@ -7,6 +7,7 @@ mod layout;
 mod layout_index;
 mod node;
 mod origin;
+mod outage;
 mod placement;
 mod rules;
 mod symmetry;
@@ -17,11 +18,12 @@ mod tolerance;
 pub use layout::Layout;
 pub use node::{Node, Role};
 pub use origin::{NodeOrigins, Origin};
+pub use outage::{Lost, Outage, SETS_MAX};
 pub use placement::{Placement, ReplicaSet, Spread};
 use quorate_harness::support::wording::some_of;
 pub use rules::{Replicas, Rules};
 pub use symmetry::AllRules;
-pub use tolerance::{BlockingSets, RegionClients, Service, Tolerance, ZoneFailure};
+pub use tolerance::{BlockingSets, Effect, RegionClients, Service, Tolerance, ZoneFailure};
 
 /// The most nodes of a cluster.
 pub const NODES_MAX: usize = 10_000;
@@ -31,6 +33,8 @@ pub const NODES_MAX: usize = 10_000;
 pub struct Topology {
     /// The nodes. Everything else refers to them by their indices.
     pub nodes: Vec<Node>,
+    /// The regions that the user has named as down. Their clients have moved to the others.
+    pub lost_regions: Vec<String>,
 }
 
 /// What fails as a whole.
@@ -82,7 +86,7 @@ impl Topology {
             region: region.clone(),
             ..Node::new(format!("n{}", index + 1))
         };
-        Self { nodes: regions.enumerate().map(node).collect() }
+        Self { nodes: regions.enumerate().map(node).collect(), ..Self::default() }
     }
 
     /// Like [`numbered`](Self::numbered), where the counts come from `origin`.
@@ -110,6 +114,36 @@ impl Topology {
     /// Whether any node has this role.
     pub fn has(&self, role: Role) -> bool {
         self.nodes.iter().any(|node| node.is(role))
+    }
+
+    /// Whether it has several racks, or several regions.
+    pub fn has_zones(&self) -> bool {
+        self.nodes.iter().any(|node| node.location() != self.nodes[0].location())
+    }
+
+    /// The node that is known to lead.
+    pub fn primary(&self) -> Option<usize> {
+        self.nodes.iter().position(|node| node.is(Role::Primary))
+    }
+
+    /// Makes a node the primary, in the place of any other.
+    pub fn lead_by(&mut self, leader: usize) {
+        for (index, node) in self.nodes.iter_mut().enumerate() {
+            for role in node.roles.iter_mut().filter(|role| matches!(role, Role::Voter | Role::Primary)) {
+                *role = if index == leader { Role::Primary } else { Role::Voter };
+            }
+        }
+    }
+
+    /// A node that may lead for each place, which is a region, or a rack if there is only one region.
+    pub fn leader_places(&self) -> Vec<(String, usize)> {
+        let regions = self.zones(Domain::Region);
+        let zones = if regions.names.is_empty() { self.zones(Domain::Rack) } else { regions };
+        let first = |(zone, name): (usize, &String)| {
+            let is_there = |node: &usize| zones.of[*node] == zone && self.nodes[*node].may_lead();
+            Some((name.clone(), (0..self.nodes.len()).find(is_there)?))
+        };
+        zones.names.iter().enumerate().filter_map(first).collect()
     }
 
     /// The zones of a kind; none if there are no racks, or no regions. With several regions, racks are named like

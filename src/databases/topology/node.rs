@@ -122,6 +122,11 @@ impl Node {
         self.roles.iter().any(|role| !role.is_separate())
     }
 
+    /// Whether it is the primary, or may become it.
+    pub fn may_lead(&self) -> bool {
+        self.is(Role::Voter) || self.is(Role::Primary)
+    }
+
     /// Whether it votes among the replicas.
     pub fn votes(&self) -> bool {
         self.is_member() && !self.is(Role::Learner)

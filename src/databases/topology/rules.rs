@@ -53,7 +53,7 @@ impl Replicas<'_> {
 
     /// The members that may become the primary.
     pub(crate) fn electable(&self) -> Vec<usize> {
-        self.such(|node| node.is(Role::Voter) || node.is(Role::Primary))
+        self.such(Node::may_lead)
     }
 
     /// The present primary: the first member that may be it, unless one is named.

@@ -57,7 +57,7 @@ proptest! {
             is_down,
             ..Node::new(format!("n{index}"))
         };
-        let topology = Topology { nodes: places.into_iter().enumerate().map(node).collect() };
+        let topology = Topology { nodes: places.into_iter().enumerate().map(node).collect(), ..Topology::default() };
         let count = |region: &str| (region.to_owned(), wanted.min(topology.members(region).len() as u16));
         let mut counts = if is_by_region { vec![count("dc0"), count("dc1")] } else { vec![count("")] };
         counts.retain(|(_, count)| *count > 0);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_harness::quorum::Formula;
 
 use super::layout_index::LayoutIndex;
-use super::{Domain, Layout, Placement, Rules, Zones};
+use super::{Domain, Layout, Lost, Origin, Placement, ReplicaSet, Rules, Zones};
 
 /// What a dataset tolerates, beyond the nodes that are down. A dataset is served if all of its keys are.
 #[derive(Debug, Clone, PartialEq)]
@@ -18,6 +18,8 @@ pub struct Tolerance {
     pub needed: BTreeSet<usize>,
     /// The nodes that are down.
     pub down: Vec<usize>,
+    /// Whether an acknowledged write may be only on the nodes that the user has named as down.
+    pub has_lost_data: bool,
     /// Why operations fail now, as a clause.
     pub cause: Option<String>,
     /// Whether something other than a node that is down is wrong, such as an alarm or a replica that lags.
@@ -70,6 +72,15 @@ pub struct ZoneFailure {
     pub loses_data: bool,
 }
 
+/// What the loss of some nodes does to a dataset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Effect {
+    /// What the other nodes still serve.
+    pub service: Service,
+    /// Whether an acknowledged write may be nowhere else.
+    pub loses_data: bool,
+}
+
 impl Service {
     /// Reads and writes.
     pub const ALL: Self = Self { reads: true, writes: true };
@@ -110,6 +121,7 @@ impl Tolerance {
     /// Adds another dataset on the same nodes that tolerates equally many failures, but perhaps not the same ones.
     pub fn merge(&mut self, other: Self) {
         self.needed.extend(other.needed);
+        self.has_lost_data |= other.has_lost_data;
         for (own, other) in self.zones.iter_mut().zip(other.zones) {
             (own.without, own.alone) = (own.without.and(other.without), own.alone.and(other.alone));
             own.loses_data |= other.loses_data;
@@ -257,43 +269,121 @@ impl Audience<'_> {
     }
 }
 
+/// The clients of a dataset.
+struct Audiences<'a> {
+    /// Those that the question is about.
+    own: Vec<Audience<'a>>,
+    /// Those of the other regions. They stand in where a zone has none of the first, or leaves none.
+    elsewhere: Vec<Audience<'a>>,
+    /// Those of the first whose region is down already. Their writes must survive, too.
+    moved: Vec<Audience<'a>>,
+}
+
+impl<'a> Audiences<'a> {
+    fn new(index: &'a LayoutIndex<'a>, sets: &[ReplicaSet], clients_in: Option<&str>) -> Self {
+        let layout = index.layout;
+        let audience = |region: String| Audience { index, rules: index.rules(sets, &region), region };
+        let mut regions = layout.client_regions();
+        let only = clients_in.filter(|region| layout.has_own_rule(region, &regions));
+        regions.retain(|region| Some(region.as_str()) != only);
+        let mut own: Vec<Audience<'_>> = regions.into_iter().map(audience).collect();
+        let mut elsewhere =
+            only.map_or_default(|only| std::mem::replace(&mut own, vec![audience(only.to_owned())]));
+        let is_lost = |one: &Audience<'_>| layout.topology.lost_regions.contains(&one.region);
+        elsewhere.retain(|one| !is_lost(one));
+        let has_refuge = !elsewhere.is_empty() || !own.iter().all(is_lost);
+        let moved = own.extract_if(.., |one| has_refuge && is_lost(one)).collect();
+        if own.is_empty() {
+            own = std::mem::take(&mut elsewhere);
+        }
+        Self { own, elsewhere, moved }
+    }
+
+    /// What those get for which `is_there` holds, while these nodes are down.
+    fn service(&self, is_down: &[bool], is_there: &dyn Fn(&str) -> bool) -> Service {
+        let of = |all: &[Audience<'_>]| {
+            let there = all.iter().filter(|one| one.region.is_empty() || is_there(&one.region));
+            there.map(|one| one.service(is_down)).reduce(Service::and)
+        };
+        of(&self.own).or_else(|| of(&self.elsewhere)).unwrap_or(Service { reads: false, writes: false })
+    }
+
+    fn lose_data(&self, is_lost: &[bool]) -> bool {
+        self.own.iter().chain(&self.moved).any(|one| one.loses_data(is_lost))
+    }
+
+    /// Judges the loss of some nodes, on top of those that are down. If they are a `region`, its clients move.
+    fn effect(&self, is_down: &[bool], is_lost: &[bool], region: Option<&str>) -> Effect {
+        let is_gone: Vec<bool> = is_down.iter().zip(is_lost).map(|(down, lost)| *down || *lost).collect();
+        Effect {
+            service: self.service(&is_gone, &|own| Some(own) != region),
+            loses_data: self.lose_data(is_lost),
+        }
+    }
+}
+
 impl Layout<'_> {
+    fn is_down(&self) -> Vec<bool> {
+        self.topology.nodes.iter().map(|node| node.is_down).collect()
+    }
+
+    /// The nodes that the user has named as down. A cluster that reports others as down has long gone on without them.
+    fn is_named_down(&self) -> Vec<bool> {
+        self.topology.nodes.iter().map(|node| node.is_down && node.origins.state == Origin::Given).collect()
+    }
+
     /// What it tolerates for the clients in a region, or in all. `failure` has the probability that each node is down.
     pub fn tolerance(&self, clients_in: Option<&str>, failure: Option<&[f64]>) -> Tolerance {
-        let nodes = &self.topology.nodes;
-        let is_down: Vec<bool> = nodes.iter().map(|node| node.is_down).collect();
+        let is_down = self.is_down();
         let index = LayoutIndex::new(*self);
         let sets = index.replica_sets(&is_down, true);
-        let audience =
-            |region: String| Audience { index: &index, rules: index.rules(&sets, &region), region };
-        let mut regions = self.client_regions();
-        let only = clients_in.filter(|region| self.has_own_rule(region, &regions));
-        regions.retain(|region| Some(region.as_str()) != only);
-        let mut audiences: Vec<Audience<'_>> = regions.into_iter().map(audience).collect();
-        let elsewhere =
-            only.map(|only| std::mem::replace(&mut audiences, vec![audience(only.to_owned())]));
+        let audiences = Audiences::new(&index, &sets, clients_in);
         let zones = Domain::ALL.into_iter().map(|domain| (domain, self.topology.zones(domain)));
         let zones: Vec<(Domain, Zones)> =
             zones.filter(|(_, zones)| !zones.names.is_empty()).collect();
         let clients: Vec<RegionClients> =
-            audiences.iter().map(|one| one.clients(&is_down, &zones, failure)).collect();
-        let needed = audiences
-            .iter()
-            .zip(&clients)
+            audiences.own.iter().map(|one| one.clients(&is_down, &zones, failure)).collect();
+        let needed = (audiences.own.iter().zip(&clients))
             .flat_map(|(one, clients)| one.needed(&is_down, clients.now))
             .collect();
         let larger = zones.iter().filter(|(domain, _)| *domain != Domain::Node);
         let all = larger.flat_map(|(domain, zones)| {
             (0..zones.names.len()).map(move |zone| (*domain, zones, zone))
         });
-        let zones = all
-            .map(|zone| self.failure(zone, &audiences, elsewhere.as_deref().unwrap_or_default()))
-            .collect();
-        let (down, is_impaired) = (
-            self.topology.such(|node| node.is_down),
-            sets.iter().any(|set| !set.lagging.is_empty()),
-        );
-        Tolerance { clients, zones, needed, down, cause: None, is_impaired }
+        let is_named = self.is_named_down();
+        Tolerance {
+            clients,
+            zones: all.map(|zone| self.failure(zone, &is_down, &audiences)).collect(),
+            needed,
+            down: self.topology.such(|node| node.is_down),
+            has_lost_data: is_named.contains(&true) && audiences.lose_data(&is_named),
+            cause: None,
+            is_impaired: sets.iter().any(|set| !set.lagging.is_empty()),
+        }
+    }
+
+    /// What each of these losses does for the clients in a region, or in all. Also returns the replicas of a key that is worst off.
+    pub fn effects(&self, clients_in: Option<&str>, all: &[Lost]) -> Vec<(Effect, ReplicaSet)> {
+        let is_down = self.is_down();
+        let index = LayoutIndex::new(*self);
+        let sets = index.replica_sets(&is_down, true);
+        let audiences = Audiences::new(&index, &sets, clients_in);
+        let judge = |lost: &Lost| {
+            let mut is_lost = vec![false; is_down.len()];
+            lost.nodes.iter().for_each(|node| is_lost[*node] = true);
+            if lost.nodes.is_empty() {
+                is_lost = self.is_named_down();
+            }
+            let is_gone: Vec<bool> = is_down.iter().zip(&is_lost).map(|(down, lost)| *down || *lost).collect();
+            let harm = |set: &&ReplicaSet| {
+                let regions: BTreeSet<&str> =
+                    set.replicas.iter().map(|node| &*self.topology.nodes[*node].region).collect();
+                (set.replicas.iter().filter(|node| is_gone[**node]).count(), regions.len())
+            };
+            let worst = index.replica_sets(&is_gone, false).iter().max_by_key(harm).cloned();
+            (audiences.effect(&is_down, &is_lost, lost.region.as_deref()), worst.unwrap_or_default())
+        };
+        all.iter().map(judge).collect()
     }
 
     /// What all clients get while these nodes are down.
@@ -304,46 +394,24 @@ impl Layout<'_> {
         self.regions_of(clients_in).iter().map(of_region).fold(Service::ALL, Service::and)
     }
 
-    /// What the loss of a zone leaves for some clients. Where it has none of them, or leaves none, clients `elsewhere`
-    /// stand in.
+    /// What the loss of a zone leaves, and what the zone serves if it is cut off.
     fn failure(
         &self,
         (domain, zones, zone): (Domain, &Zones, usize),
-        audiences: &[Audience<'_>],
-        elsewhere: &[Audience<'_>],
+        is_down: &[bool],
+        audiences: &Audiences<'_>,
     ) -> ZoneFailure {
-        let nodes = &self.topology.nodes;
         let is_in: Vec<bool> = zones.of.iter().map(|of| *of == zone).collect();
-        let region = nodes
-            .iter()
-            .zip(&is_in)
-            .find(|(_, is_in)| **is_in)
-            .map_or("", |(node, _)| &node.region);
-        let service = |is_inside: bool| {
-            let is_gone: Vec<bool> = nodes
-                .iter()
-                .zip(&is_in)
-                .map(|(node, is_in)| node.is_down || *is_in != is_inside)
-                .collect();
-            let is_there = |one: &&Audience<'_>| match (one.region.is_empty(), one.region == region)
-            {
-                (true, _) => true,
-                (_, is_local) if is_inside => is_local,
-                (_, is_local) => !is_local || domain == Domain::Rack,
-            };
-            let of = |all: &[Audience<'_>]| {
-                all.iter().filter(is_there).map(|one| one.service(&is_gone)).reduce(Service::and)
-            };
-            of(audiences)
-                .or_else(|| of(elsewhere))
-                .unwrap_or(Service { reads: false, writes: false })
-        };
+        let first = is_in.iter().position(|is_in| *is_in);
+        let region = first.map_or("", |node| &self.topology.nodes[node].region);
+        let effect = audiences.effect(is_down, &is_in, (domain == Domain::Region).then_some(region));
+        let is_apart: Vec<bool> = is_down.iter().zip(&is_in).map(|(down, is_in)| *down || !is_in).collect();
         ZoneFailure {
             domain,
             name: zones.names[zone].clone(),
-            without: service(false),
-            alone: service(true),
-            loses_data: audiences.iter().any(|one| one.loses_data(&is_in)),
+            without: effect.service,
+            alone: audiences.service(&is_apart, &|own| own == region),
+            loses_data: effect.loses_data,
         }
     }
 }

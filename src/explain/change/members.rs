@@ -1,6 +1,6 @@
 //! Changes the members of a cluster in which every node has all data: one at a time, and the dead ones first.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_databases::cluster::{Dataset, Deployment, Replication};
 use quorate_databases::settings::{DatabaseSetting, Growth, Settings, Value};
@@ -47,10 +47,24 @@ fn zones<'a>(topology: &'a Topology, region: &str) -> Vec<(usize, &'a Node)> {
     members.iter().map(|node| (size(node), *node)).collect()
 }
 
-/// Adds nodes until each region has so many members. They go where there are the fewest.
+/// The racks that every region has, as they do after `--racks`.
+fn common_racks(topology: &Topology) -> Vec<String> {
+    let mut by_region: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for node in topology.nodes.iter().filter(|node| node.is_member()) {
+        by_region.entry(&node.region).or_default().insert(&node.rack);
+    }
+    let largest = by_region.values().max_by_key(|racks| racks.len());
+    let common = largest.filter(|all| by_region.values().all(|racks| racks.is_subset(all)));
+    common.into_iter().flatten().map(|rack| (*rack).to_owned()).collect()
+}
+
+/// Adds nodes until each region has so many members. They go where there are the fewest, and those of a new region take turns
+/// among the racks of the others.
 pub(crate) fn grow(deployment: &mut Deployment, wanted: &[(String, u16)]) {
-    let mut numbers = 1..;
+    let (mut numbers, racks) = (1.., common_racks(&deployment.topology));
     for (region, count) in wanted {
+        let is_new = deployment.topology.members(region).is_empty();
+        let mut turns = racks.iter().filter(|_| is_new).cycle();
         for _ in deployment.topology.members(region).len()..usize::from(*count) {
             let like =
                 zones(&deployment.topology, region).into_iter().min_by_key(|(size, _)| *size);
@@ -62,7 +76,7 @@ pub(crate) fn grow(deployment: &mut Deployment, wanted: &[(String, u16)]) {
                 names.find(|name| deployment.topology.nodes.iter().all(|it| it.name != *name));
             deployment.topology.nodes.push(Node {
                 region,
-                rack,
+                rack: turns.next().cloned().unwrap_or(rack),
                 ..Node::new(name.unwrap_or_default())
             });
         }

@@ -144,6 +144,8 @@ pub(super) fn of_unknown(unknown: &Unknown, deployment: &Deployment) -> Option<S
         Otherwise::OneDown(nodes) => format!("one-down {}", nodes.join(" ")),
         Otherwise::Alone(role) => format!("alone {role:?}"),
         Otherwise::Needed(dataset) => format!("needed {}", dataset.name),
+        Otherwise::Electors(_) => "electors".to_owned(),
+        Otherwise::Leader => "leader".to_owned(),
         Otherwise::Beside => "shared-hosts".to_owned(),
         Otherwise::Unspread => "racks-ignored".to_owned(),
         Otherwise::Together => "same-address".to_owned(),

@@ -125,14 +125,17 @@ impl LatencyMatrix {
         for (from, to) in pairs(nodes.len()) {
             // Links within the same zones have the same times, which may be millions.
             let latency =
-                latencies.entry([zones[from], zones[to]]).or_insert_with_key(|[from, to]| {
-                    let like = self.inside().filter(|_| from == to).map(|(_, times)| times);
-                    let all = (!self.all.is_empty()).then_some(&self.all[..]);
-                    self.own(from, to).or(like).or(all).map(Latency::of_times)
-                });
+                latencies.entry([zones[from], zones[to]]).or_insert_with_key(|[from, to]| self.between(from, to));
             links.extend(latency.map(|latency| (from, to, latency)));
         }
         Ok(links)
+    }
+
+    /// The latency from one node or zone to another; `None` if nothing in the table applies.
+    pub fn between(&self, from: &str, to: &str) -> Option<Latency> {
+        let like = self.inside().filter(|_| from == to).map(|(_, times)| times);
+        let all = (!self.all.is_empty()).then_some(&self.all[..]);
+        self.own(from, to).or(like).or(all).map(Latency::of_times)
     }
 
     /// What the table lacks for nodes in these [`zones`](Self::zones).

@@ -1,6 +1,8 @@
 //! The operations of an object as a server outside Quorate gets them: a name, arguments in JSON, and a result in JSON. Client
 //! programs and HTTP templates only carry these, and Maelstrom's messages have the same results.
 
+use std::collections::BTreeSet;
+
 use quorate_checker::Datum;
 use serde_json::{Value as Json, json};
 
@@ -129,7 +131,8 @@ impl Returns {
         match self {
             Self::Nothing => "nothing",
             Self::Value => "an integer, or null if there is none",
-            Self::Set | Self::List => "an array of integers, such as [1, 2]",
+            Self::Set => "an array of distinct integers, such as [1, 2]",
+            Self::List => "an array of integers, such as [1, 2]",
             Self::Accesses => {
                 "the transaction as requested, with the result of each read in place of its null"
             }
@@ -174,11 +177,10 @@ impl Returns {
                 let bit = |element: &StoredValue| -> Option<Value> {
                     element.integer().filter(|it| (0..=SET_SIZE).contains(it)).map(|it| 1 << it)
                 };
-                // Bits cannot show an element twice.
-                let add = |bits: Value, element| {
-                    bit(element).filter(|bit| bits & bit == 0).map(|bit| bits | bit)
-                };
-                match elements.iter().try_fold(0, add) {
+                if elements.iter().collect::<BTreeSet<_>>().len() < elements.len() {
+                    return None;
+                }
+                match elements.iter().try_fold(0, |bits: Value, element| Some(bits | bit(element)?)) {
                     Some(bits) => Response::Value(Some(bits)),
                     None => Response::elements(elements, None),
                 }

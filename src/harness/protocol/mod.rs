@@ -51,6 +51,7 @@ pub(crate) use clients::Quorum;
 pub use clients::{ClientGroup, Retries};
 pub use cost::{Cost, Distances};
 pub use data_centres::{Level, Levels};
+pub use leader::{PlacedLeader, election_timeouts};
 pub use machine::{Disk, Effect, Input, LogStatus, NodeContext, RecordId, Timer};
 pub use message::{ClientReply, ClientRequest, Object, Request, RequestId};
 pub use mutant::{Mutant, MutantClass};
@@ -122,6 +123,8 @@ pub struct Configuration {
     pub missing_value: MissingValue,
     /// See [`Setting::READS`].
     pub reads: Reads,
+    /// See [`Setting::LEADER`].
+    pub leader: Option<PlacedLeader>,
     /// See [`Setting::DURABILITY`].
     pub durability: Durability,
     /// The injected bug, if any.
@@ -151,6 +154,7 @@ impl Configuration {
             witnesses: 0,
             missing_value: MissingValue::Wait,
             reads: protocol.facts().reads.first().copied().unwrap_or(Reads::Log),
+            leader: None,
             durability: Durability::SyncBeforeAck,
             mutant: None,
             own: ProtocolSettings::new(n),
@@ -175,7 +179,8 @@ impl Configuration {
         let has_roles = self.system.is_some()
             || !self.data_centres.is_empty()
             || self.byzantine > 0
-            || self.witnesses > 0;
+            || self.witnesses > 0
+            || self.leader.is_some();
         let own = self.protocol.facts().own.iter().filter_map(|setting| setting.value);
         let fits = own.fold(!has_roles, |fits, value| value(&mut config).shrink(n) && fits);
         fits.then_some(config)
@@ -212,6 +217,7 @@ impl Configuration {
         self.protocol.nodes_are_alike()
             && self.byzantine == 0
             && self.witnesses == 0
+            && self.leader.is_none()
             && !self.anti_entropy
             && self.contact == Contact::All
             && !self.digests

@@ -71,6 +71,17 @@ settings! { primary, |n|
     pub election: Election = Election::Latest;
 }
 
+impl Configuration {
+    /// How many copies a primary waits for while it has enough backups. Other protocols only wait for their quorum.
+    pub(super) fn awaited_copies(&self) -> u16 {
+        match self.own.primary.acks {
+            _ if self.protocol != Protocol::Primary => 1,
+            Acks::Count(backups) => backups + 1,
+            Acks::Insync => u16::MAX,
+        }
+    }
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(super) struct Primary;
 
@@ -125,6 +136,7 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         Reads::AnyUncommitted,
         Reads::AnyReplayed,
     ],
+    shared: &[Setting::READS, Setting::LEADER],
     own: Settings::ALL,
     mutants: &[mutant::DURABILITY, ordered::MUTANTS, leader::MUTANTS, MUTANTS],
     check: |config| match config.own.primary {

@@ -29,6 +29,7 @@ pub(super) type StateMachine = LeaderBased<Raft>;
 
 pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
     mutants: &[mutant::DURABILITY, ordered::MUTANTS, leader::MUTANTS, MUTANTS],
+    shared: &[Setting::READS, Setting::LEADER],
     keeps_acknowledged: |_| Some(true),
     ..ProtocolInfo::ordered(promise)
 };

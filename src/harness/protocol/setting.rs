@@ -127,6 +127,7 @@ shared! {
     WITNESSES = witnesses: "The number of witnesses, which store versions but no values. They are the last nodes.", witnesses;
     MISSING_VALUE = missing_value: "What a read does if only witnesses know the latest version.", missing_value;
     READS = reads: "How reads are answered. The values depend on the protocol: `chain` has `tail` and `any`.", reads;
+    LEADER = leader: "The node that leads from the start. Default: the nodes elect one.", leader;
     DURABILITY = durability: "When replicas acknowledge a write.", durability;
     MUTANT = mutant: "A known bug to inject.", mutant;
 }

@@ -123,6 +123,15 @@ pub fn millis_in_table(nanos: f64) -> String {
     millis(nanos, decimals)
 }
 
+/// A time of an outage, such as `1.3 s` or `42 ms`.
+pub fn short_time(nanos: u64) -> String {
+    match nanos as f64 / MILLISECOND as f64 {
+        time @ 499.5.. => format!("{:.1} s", time / 1000.0),
+        time @ 9.95.. => format!("{time:.0} ms"),
+        time => format!("{time:.1} ms"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

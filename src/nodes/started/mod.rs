@@ -37,6 +37,7 @@ use quorate_databases::driver::{
 };
 use quorate_databases::install::release::{Build, BuildError};
 use quorate_databases::own_server::is_missing_command;
+use quorate_databases::topology;
 use quorate_harness::nemesis::{FaultAction, Link, Maintenance};
 use quorate_harness::promise::Hazards;
 use quorate_harness::protocol::{NodeId, NodeSet};
@@ -381,7 +382,16 @@ impl Installed {
             self.try_client()?;
             self.check_description()?;
         }
+        self.place_leader()?;
         self.sync_disks()
+    }
+
+    /// Hands the lead to the node that is to be the primary, if the system elects one by itself.
+    fn place_leader(&mut self) -> Result<(), LiveError> {
+        let primary = self.real.spec.nodes.iter().position(|node| node.is(topology::Role::Primary));
+        let Some((id, lead)) = primary.zip(self.real.maintenance(Maintenance::Lead)) else { return Ok(()) };
+        let (members, position) = (self.members.cluster(), self.members.position(id as NodeId));
+        self.wait(id as NodeId, |this| Ok(this.ask(lead(&members, position), this.answer_max())))
     }
 
     /// A power failure only loses what is written during the run, not the installation.

@@ -15,6 +15,7 @@ mod frame;
 mod html;
 mod keys;
 mod nights;
+mod outages;
 mod plots;
 mod probe;
 mod promise;
@@ -24,6 +25,7 @@ mod ranking;
 mod recommend;
 mod repository;
 mod required;
+mod review;
 mod run;
 mod run_gaps;
 mod runs;
@@ -49,6 +51,7 @@ pub use html::{SpaceTimePicture, Subject, diagram_count, fingerprint, page, page
 pub use keys::{documents_json, keys_json};
 pub(crate) use nights::trend_policy;
 pub use nights::{NightReport, known_entry, regressions_answer, regressions_junit, trend_page};
+pub use outages::OutageTable;
 pub use plots::{AxisUnit, Plot, plots};
 pub use probe::ProbeReport;
 pub use promise::{guarantee_json, guarantee_text, survival};
@@ -60,9 +63,10 @@ pub use quorate_run::verdict::{
 pub use quorate_workload::name::configuration;
 pub use quorum::{explained, explained_json, figures_of_quorums, quorum_facts, quorum_headline};
 pub use quorum_svg::drawing;
-pub use recommend::{Background, RecommendationReport, measured_requirements, unmet_in_simulation};
+pub use recommend::{Background, RecommendationReport, measured_requirements};
 pub use repository::Linted;
 pub use required::Required;
+pub use review::review;
 pub(crate) use run::caveats_markup;
 pub use run::{
     RunReport, cluster, judged, junit, junit_of, markdown, one_line, outcomes, stored_answer,

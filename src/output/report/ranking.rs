@@ -4,6 +4,7 @@ use quorate_checker::Anomaly;
 use quorate_compare::ClientStats;
 use quorate_compare::ranking::{self, Entry, Loss};
 use quorate_harness::promise::Condition;
+use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::wording::{all_of, millis_in_table, percent_in_table};
 use quorate_run::answer::{Facts, Rank};
 
@@ -19,7 +20,11 @@ pub(super) const UPPER_BOUND: &str =
 
 /// The share of stale reads. "never" needs a guarantee. Without one, none seen is an upper bound.
 pub(super) fn stale_share(seen: &ClientStats, guaranteed: Condition) -> String {
-    match seen.stale_reads() {
+    share_of_stale(seen.stale_reads(), guaranteed)
+}
+
+pub(super) fn share_of_stale(share: Option<Estimate>, guaranteed: Condition) -> String {
+    match share {
         Some(share) if share.value > 0.0 => percent_in_table(share.value),
         _ if guaranteed.forbids(Anomaly::StaleRead) => "never".to_owned(),
         Some(share) => {
@@ -86,6 +91,7 @@ pub(super) fn why_behind(own: &Entry, first: &Entry) -> String {
             "it is safer, but measurably slower than the fastest row".to_owned()
         }
         (_, Some(difference)) => format!("it is about as fast, but {difference}"),
+        _ if own.is_down_longer(first) => "it is about as fast, but its failovers take longer".to_owned(),
         _ if own.is_staler(first) => "it is about as fast, but had more stale reads".to_owned(),
         _ if own.changes > first.changes => {
             "it is as good within the noise, but further from the database's defaults".to_owned()
@@ -105,7 +111,9 @@ pub(super) fn why_first(entries: &[Entry], so_near: &str) -> Option<String> {
         tied()
             .filter(|other| other.wait.zip(own.wait).is_none_or(|(it, own)| it.value <= own.value))
     };
-    let why = if as_fast().next().is_none() {
+    let why = if tied().any(|other| other.is_down_longer(own)) {
+        "none is measurably faster, and its failovers are shorter"
+    } else if as_fast().next().is_none() {
         "it is the fastest"
     } else if as_fast().any(|other| other.safety < own.safety) {
         "none is measurably faster, and it is the safest of those that are as fast"

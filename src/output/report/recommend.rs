@@ -5,23 +5,24 @@ use std::ops::Deref;
 use quorate_checker::Anomaly;
 use quorate_compare::ranking::{self, Entry, Loss};
 use quorate_compare::recommend::{Candidate, Goal, Ranked, Recommendation, Standing};
+use quorate_compare::verdict::Compared;
 use quorate_compare::{ClientStats, Times};
 use quorate_databases::settings::{Assumption, PlainStore, is_assumption};
 use quorate_databases::topology::Domain;
 use quorate_harness::support::escape::shell_word;
-use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::time::Nanos;
 use quorate_harness::support::wording::{
     counted, millis, millis_in_table, percent_as_option, percent_in_table, percentile, sentence,
 };
 use quorate_run::answer::{Answer, Content, Facts, Next, Rank};
-use quorate_workload::guarantee::{Missed, Requirement, Unmet};
+use quorate_workload::guarantee::{LatencyLimit, Missed, Requirement};
 use serde_json::{Value as Json, json};
 
 use super::deployment::assumptions;
 use super::ranking::{
     UPPER_BOUND, spread_of_zones, stale_share, trade_offs, why_behind, why_first,
 };
-use super::required;
+use super::{OutageTable, required, review};
 use super::text::guarantee;
 
 /// So many settings are more than background.
@@ -43,6 +44,8 @@ pub struct Background {
     pub nemesis: Vec<String>,
     /// The options with the user's own requirements, each after a space.
     pub required: String,
+    /// As the user has typed it.
+    pub command: String,
     /// The zone whose clients count; `None` for all.
     pub zone: Option<String>,
     /// The defaults of the database, with the settings that the user has given.
@@ -54,7 +57,7 @@ pub fn measured_requirements(requirements: &Goal) -> Vec<(Requirement, String)> 
     let mut all = Vec::new();
     if let Some(latency) = requirements.latency {
         let at = percentile(requirements.quantile);
-        all.push((Requirement::Latency, format!("at most {} at {at}", show_duration(latency))));
+        all.push((Requirement::Latency, format!("at most {} at {at}", latency.in_words())));
     }
     if let Some(share) = requirements.staleness {
         all.push((
@@ -63,27 +66,6 @@ pub fn measured_requirements(requirements: &Goal) -> Vec<(Requirement, String)> 
         ));
     }
     all
-}
-
-/// The requirements that settings are shown to miss in a simulation.
-pub fn unmet_in_simulation(
-    Standing { ranked: one, entry, .. }: &Standing,
-    candidate: &Candidate,
-    requirements: &Goal,
-) -> Vec<Unmet> {
-    let unmet = |missed: &Missed| {
-        let (requirement, why) = match missed {
-            Missed::Latency => {
-                (Requirement::Latency, instead(*missed, one, candidate, requirements))
-            }
-            Missed::Staleness => {
-                (Requirement::Staleness, instead(*missed, one, candidate, requirements))
-            }
-            _ => (Requirement::Consistency, "the guarantee was violated".to_owned()),
-        };
-        Unmet::new(requirement, format!("in the simulation, {why}"))
-    };
-    one.missed.iter().filter(|missed| !entry.unknown.contains(missed)).map(unmet).collect()
 }
 
 /// Writes a recommendation in each format.
@@ -101,6 +83,11 @@ impl<'r> Deref for RecommendationReport<'r> {
 impl RecommendationReport<'_> {
     fn standings(&self, background: &Background) -> Vec<Standing> {
         self.contest(background.zone.as_deref()).standings(self.results)
+    }
+
+    fn outages(&self) -> Option<OutageTable<'_>> {
+        let compared = Compared { plan: self.plan, results: self.results, regressions: None, provenance: None };
+        OutageTable::of(compared, &|row| self.candidates[row].name())
     }
 
     /// The candidates in the table: the first few, and the safest. Of those that only noise tells apart, it has the first.
@@ -140,6 +127,7 @@ impl RecommendationReport<'_> {
             mean: None,
             staleness: None,
             missed: usual.missed.clone(),
+            judged: Vec::new(),
         };
         let own = place.map_or(&unmeasured, |place| &standings[place].ranked);
         let at_best = place.map(|place| standings[place].entry.at_best());
@@ -190,6 +178,7 @@ impl RecommendationReport<'_> {
             if headline.exit_code() == 0 {
                 facts.entry(Rank::Decides, "why", &sentence(&why));
                 facts.append(trade_offs(&entries, &|place| self.candidates[place].name()));
+                facts.append(self.outages().map_or_default(|table| table.about_winner(self.ranked[0].candidate)));
             } else {
                 let text = format!("{} is shown to meet the requirements.", best.name());
                 facts.entry(Rank::Decides, "best", &text);
@@ -213,6 +202,7 @@ impl RecommendationReport<'_> {
                 &guarantee(&best.promise),
             );
             assumptions(&mut facts, Rank::Weakens, &background.assumptions);
+            facts.append(self.outages().map_or_default(|table| table.assumptions()));
             let is_new =
                 |remark: &&&str| background.assumptions.is_empty() || !is_assumption(remark);
             best.remarks
@@ -241,6 +231,10 @@ impl RecommendationReport<'_> {
         facts.entry(Rank::Background, "evidence", &evidence);
         let others = self.ranked.iter().map(|one| one.candidate).filter(|it| !shown.contains(it));
         facts.append_at_most(Rank::Background, self.table(&standings, &others.collect::<Vec<_>>()));
+        if let Some(table) = self.outages() {
+            facts.append_at_most(Rank::Background, table.facts(self.best().map(|(_, best)| best.candidate)));
+            facts.add(Rank::Background, review(table.site().topology(), Some(&table.site().links), &background.command));
+        }
         let next = self.best().filter(|_| headline.exit_code() == 0).map(|(best, _)| Next {
             purpose: "This tests it under faults".to_owned(),
             command: self.trial(best, background),
@@ -404,7 +398,9 @@ impl RecommendationReport<'_> {
                 "failures": requirements.theory.failures,
                 "data_centre": requirements.theory.zones.contains(&Domain::Region),
                 "rack": requirements.theory.zones.contains(&Domain::Rack),
-                "latency_ns": requirements.latency,
+                "latency_ns": requirements.latency.and_then(LatencyLimit::of_both),
+                "read_ns": requirements.latency.and_then(|limit| limit.read),
+                "write_ns": requirements.latency.and_then(|limit| limit.write),
                 "quantile": requirements.quantile,
                 "stale": requirements.staleness,
                 "read_fraction": requirements.reads,
@@ -413,6 +409,7 @@ impl RecommendationReport<'_> {
             "notes": background.notes,
             "rounds": self.results.rounds,
             "others": self.others,
+            "outages": self.outages().map(|table| table.json()),
             "settings": self.ranked.iter().map(candidate).collect::<Vec<_>>(),
         })
     }
@@ -435,6 +432,10 @@ fn median(standing: &Standing, of: Of) -> Option<String> {
 
 /// What settings give instead of a requirement that they miss.
 fn instead(missed: Missed, one: &Ranked, candidate: &Candidate, requirements: &Goal) -> String {
+    let judged = one.judged.iter().find(|judged| judged.missed == missed && !candidate.missed.contains(&missed));
+    if let Some(judged) = judged.filter(|_| candidate.untimed().is_none()) {
+        return judged.why.clone();
+    }
     match missed {
         Missed::Consistency
             if candidate.promise.condition == quorate_harness::promise::Condition::Linearizable =>
@@ -463,6 +464,7 @@ fn instead(missed: Missed, one: &Ranked, candidate: &Candidate, requirements: &G
             count => format!("no more than {count} of the nodes may fail"),
         },
         Missed::DataCentre => "losing a data centre stops operations".to_owned(),
+        Missed::Downtime => "failovers take too long".to_owned(),
         Missed::Latency | Missed::Staleness if candidate.untimed().is_some() => {
             format!("its {} is not modelled", missed.name())
         }

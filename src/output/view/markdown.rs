@@ -7,12 +7,12 @@ use quorate_run::answer::{Answer, Content, Fact, Next, Rank};
 
 use super::layout::in_users_words;
 use super::terminal::proof;
-use super::{groups, is_numbered, label_of};
+use super::{groups, is_numbered, is_review, label_of};
 
 /// A section of a job summary. Its background is folded away.
 pub fn markdown(answer: &Answer) -> String {
     let (background, essential): (Vec<&Fact>, Vec<&Fact>) =
-        answer.facts.iter().partition(|fact| fact.rank == Rank::Background);
+        answer.facts.iter().partition(|fact| fact.rank == Rank::Background && !is_review(fact));
     let mut out = document(answer, &essential, 3);
     if !background.is_empty() {
         let details = body(&background, 4).join("\n");
@@ -83,6 +83,10 @@ fn item(content: &Content, level: usize) -> String {
         }
         Content::Table { rows } | Content::Grid { rows, .. } => table(rows),
         Content::Listing { text } => escape::markdown_block(text),
+        // The picture has only letters and digits of the user.
+        Content::Review { picture, version, command } => {
+            format!("```mermaid\n{picture}```\n\nMade by quorate {version} with:\n\n{}", escape::markdown_block(command))
+        }
     }
 }
 

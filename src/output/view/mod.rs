@@ -39,6 +39,10 @@ fn is_numbered(text: &str) -> bool {
     text.split_once(". ").is_some_and(|(number, _)| number.parse::<u32>().is_ok())
 }
 
+fn is_review(fact: &Fact) -> bool {
+    matches!(fact.content, Content::Review { .. })
+}
+
 fn has_header(rows: &[Vec<String>]) -> bool {
     rows.first().is_some_and(|header| header.iter().any(|cell| !cell.is_empty()))
 }

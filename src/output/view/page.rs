@@ -6,11 +6,11 @@ use quorate_run::answer::{Content, Fact, Facts, Rank};
 use quorate_run::judge::Mark;
 
 use super::layout::in_users_words;
-use super::{groups, has_header, label_of};
+use super::{groups, has_header, is_review, label_of};
 
 /// All that decides or weakens. The rest of a page is its background.
 pub(crate) fn markup(facts: &Facts) -> Markup {
-    let facts: Vec<&Fact> = facts.iter().filter(|fact| fact.rank != Rank::Background).collect();
+    let facts: Vec<&Fact> = facts.iter().filter(|fact| fact.rank != Rank::Background || is_review(fact)).collect();
     html! { div.facts-of-answer { @for group in groups(&facts) {
         @let items = html! { @for fact in group { (item(&fact.content)) } };
         @match label_of(group[0]) {
@@ -47,5 +47,7 @@ fn item(content: &Content) -> Markup {
             tbody { @for row in rows.iter().skip(1) { tr { @for cell in row { td { (shown(cell)) } } } } }
         } }
         Content::Listing { text } => pre tabindex="0" { (escape::terminal(text)) }
+        // A page draws the cluster by itself.
+        Content::Review { version, command, .. } => p { "Made by quorate " (version) " with " code { (escape::line(command)) } }
     } }
 }

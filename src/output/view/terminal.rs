@@ -6,7 +6,7 @@ use quorate_run::answer::{Answer, Content, Fact, Facts, Next, Rank};
 use super::layout::{
     MARGIN, columns, command_entry, continued_command, entry, entry_at, in_users_words, wrap,
 };
-use super::{groups, has_header, is_numbered, label_of};
+use super::{groups, has_header, is_numbered, is_review, label_of};
 
 /// Below a longer answer, its headline is repeated.
 const SCREEN_LINES: usize = 30;
@@ -70,7 +70,7 @@ fn next(Next { purpose, command }: &Next) -> String {
 /// Labelled facts follow each other and their heading directly. An empty line separates all others.
 fn body(facts: &[&Fact]) -> String {
     let (mut out, mut is_open) = (String::new(), false);
-    for group in groups(facts) {
+    for group in groups(facts).filter(|group| !is_review(group[0])) {
         let is_labelled = label_of(group[0]).is_some();
         if !(out.is_empty() || is_open && is_labelled) {
             out.push('\n');
@@ -115,6 +115,7 @@ fn write(out: &mut String, label: &str, content: &Content, has_dash: bool) {
         }
         Content::Proof { title, timeline, sentences } => *out += &proof(title, timeline, sentences),
         Content::Table { rows } => *out += &table(rows),
+        Content::Review { .. } => {}
         Content::Grid { drawing: text, .. } | Content::Listing { text } => {
             out.extend([text.trim_end(), "\n"]);
         }

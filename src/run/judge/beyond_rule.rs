@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use quorate_checker::{
-    Budget, Consistency, Datum, Decision, Event, HistoryOptions, LoadedHistory, Object as Model,
+    Budget, Consistency, Datum, Decision, Event, HistoryOptions, Isolation, LoadedHistory, Object as Model,
     Outcome,
 };
 use quorate_harness::client::{GROUP_SIZE, OPENING_BALANCE};
@@ -22,6 +22,7 @@ use crate::runner::Run;
 pub(super) const DELIVERED_TWICE: &str = "delivered-twice";
 pub(super) const OUT_OF_ORDER: &str = "out-of-order";
 pub(super) const LOST_TRANSFER: &str = "lost-transfer";
+pub(super) const STALE_BALANCES: &str = "stale-balances";
 pub(super) const EXTRA_INCREMENT: &str = "extra-increment";
 
 /// Why the promise does not hold, or was not shown to.
@@ -55,13 +56,18 @@ pub(super) fn check(
             delivers_once(operations).and_then(|()| keeps_order(run, budget))
         }
         (Object::Monotonic, _) => increments_once(operations),
-        (Object::Bank, _) => {
+        (Object::Bank, stated) => {
             let banks = run.evidence.ledgers.iter().flat_map(|ledgers| &ledgers.banks);
             // A bank without a final read is a gap already.
             let banks = banks.filter(|(_, bank)| !bank.found.is_empty());
             let unkept =
                 banks.filter_map(|(key, bank)| keeps_transfers(*key, bank, run, budget).err());
-            unkept.min_by_key(|unkept| matches!(unkept, Unkept::Undecided(_))).map_or(Ok(()), Err)
+            unkept.min_by_key(|unkept| matches!(unkept, Unkept::Undecided(_))).map_or(Ok(()), Err)?;
+            if stated != Some(Condition::Isolated(Isolation::StrictSerializable)) {
+                return Ok(());
+            }
+            let clause = "a bank showed balances that it did not have at that time";
+            all_hold(linearizability(run.events.iter(), bank_model(), budget), STALE_BALANCES, clause)
         }
         _ => Ok(()),
     }
@@ -103,24 +109,34 @@ fn linearizability<'e>(
     keys.into_iter().map(|(_, decision)| decision).collect()
 }
 
-fn keeps_order(run: &Run, budget: Budget) -> Result<(), Unkept> {
+/// `clause` says what a violation means.
+fn all_hold(decisions: Vec<Decision>, finding: &'static str, clause: &str) -> Result<(), Unkept> {
     let mut result = Ok(());
-    for decision in linearizability(run.events.iter(), (Model::Queue, None), budget) {
+    for decision in decisions {
         match decision {
             Decision::Holds => {}
             Decision::Violated(explanation) => {
-                let clause = "a queue did not deliver its elements first in, first out".to_owned();
-                let mut defect = Defect::new(OUT_OF_ORDER, clause, explanation.story);
+                let mut defect = Defect::new(finding, clause.to_owned(), explanation.story);
                 defect.explanation.timeline = explanation.timeline;
                 return Err(Unkept::Violated(defect));
             }
             Decision::Undecided(why) => {
-                result =
-                    Err(Unkept::Undecided(format!("the order of a queue is undecided: {why}")));
+                result = Err(Unkept::Undecided(format!("the order of the operations is undecided: {why}")));
             }
         }
     }
     result
+}
+
+fn keeps_order(run: &Run, budget: Budget) -> Result<(), Unkept> {
+    let clause = "a queue did not deliver its elements first in, first out";
+    all_hold(linearizability(run.events.iter(), (Model::Queue, None), budget), OUT_OF_ORDER, clause)
+}
+
+/// A bank with its opening balances.
+fn bank_model() -> (Model, Option<Datum>) {
+    let account = |number: u8| (Datum::Int(number.into()), Datum::Int(OPENING_BALANCE));
+    (Model::Bank, Some(Datum::Map((0..GROUP_SIZE).map(account).collect())))
 }
 
 fn keeps_transfers(key: Key, bank: &Ledger, run: &Run, budget: Budget) -> Result<(), Unkept> {
@@ -142,11 +158,9 @@ fn keeps_transfers(key: Key, bank: &Ledger, run: &Run, budget: Budget) -> Result
         }
         // If its reads are never stale, they tell which of the unknown transfers took effect.
         None => {
-            let account = |number: u8| (Datum::Int(number.into()), Datum::Int(OPENING_BALANCE));
-            let opening = Some(Datum::Map((0..GROUP_SIZE).map(account).collect()));
             let name = Some(Datum::Int(key.into()));
             let events = run.events.iter().filter(|event| event.key == name);
-            match linearizability(events, (Model::Bank, opening), budget)[..] {
+            match linearizability(events, bank_model(), budget)[..] {
                 [Decision::Holds] => Ok(()),
                 _ => Err(Unkept::Undecided(format!(
                     "{unknown} of unknown outcome could hide a lost one in bank {key}"

@@ -15,7 +15,7 @@ use crate::runner::Run;
 use crate::siblings::{Mistake, Verdict};
 
 /// The names of the findings.
-pub const DEFECTS: [&str; 16] = [
+pub const DEFECTS: [&str; 17] = [
     corruption::DIVERGED,
     corruption::STUCK,
     corruption::REPORTED,
@@ -31,6 +31,7 @@ pub const DEFECTS: [&str; 16] = [
     beyond_rule::DELIVERED_TWICE,
     beyond_rule::OUT_OF_ORDER,
     beyond_rule::LOST_TRANSFER,
+    beyond_rule::STALE_BALANCES,
     beyond_rule::EXTRA_INCREMENT,
 ];
 const WRONG_FORM: &str = KnownError::WRONG_FORM.name;

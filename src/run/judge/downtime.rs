@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use quorate_checker::Gap;
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
+use quorate_harness::support::wording::short_time;
 use serde::{Deserialize, Serialize};
 
 use super::ending::Ending;
@@ -27,11 +28,7 @@ impl Outage {
     }
 
     pub fn text(self) -> String {
-        format!(
-            "{}{:.1} s",
-            if self.has_ended { "" } else { "at least " },
-            self.length() as f64 / SECOND as f64
-        )
+        format!("{}{}", if self.has_ended { "" } else { "at least " }, short_time(self.length()))
     }
 }
 
@@ -65,7 +62,7 @@ impl FaultCost {
     }
 }
 
-/// The costs of all faults of a run; empty unless its cluster already ran.
+/// The costs of all faults of a run; empty unless its cluster already ran, or its downtime has a limit.
 pub(super) fn costs(run: &Run, ending: &Ending) -> Vec<FaultCost> {
     let Some(seen) = &run.timing.service.availability else { return Vec::new() };
     let is_confirmed = |from: Nanos| run.faults.iter().any(|window| window.from == from);

@@ -207,6 +207,21 @@ impl Faults {
         self.on.is_empty() && self.over.is_empty()
     }
 
+    /// The most of `n` nodes that are up, and of which one reaches all others in both directions.
+    pub(super) fn connected_nodes(&self, n: u16) -> u16 {
+        let (mut up, mut cut) = (NodeSet::first(n), Vec::new());
+        for Active { undo, injected } in &self.on {
+            up = up.difference(injected.window.down);
+            match &undo.change {
+                FaultAction::Resume(nodes) => up = up.difference(nodes.iter().copied().collect()),
+                FaultAction::Heal(links) => cut.extend(links.iter().flat_map(|&(from, to)| [(from, to), (to, from)])),
+                _ => {}
+            }
+        }
+        let reached = |node| up.iter().filter(|other| !cut.contains(&(node, *other))).count() as u16;
+        up.iter().map(reached).max().unwrap_or(0)
+    }
+
     /// The number of active faults of each kind.
     pub(super) fn now(&self) -> [usize; FaultKind::KINDS.len()] {
         std::array::from_fn(|place| {

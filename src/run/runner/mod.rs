@@ -45,7 +45,7 @@ pub(super) use ending::break_off;
 pub use ending::{FinalReads, Recovery};
 pub(crate) use forbidden_lines::has_forbidden_line;
 pub use load::{
-    Ended, FirstValues, Load, LostWrites, Observed, Routing, Served, Stall, count_lost_writes,
+    Ended, Failover, Failovers, FirstValues, Load, LostWrites, Observed, Repeats, Routing, Served, Stall, count_lost_writes, time_failovers,
     offer, preload,
 };
 pub(super) use notices::send_notices;

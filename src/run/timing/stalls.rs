@@ -20,6 +20,8 @@ pub struct Stalls {
     pub ended: Vec<Range<Nanos>>,
     /// The longest of those that have ended, however short it is.
     longest: Nanos,
+    /// A limit of the user. If that is below [`STALL_LEAST`], shorter stalls count, too.
+    limit: Option<Nanos>,
 }
 
 impl Stalls {
@@ -37,7 +39,7 @@ impl Stalls {
 
     fn since(&self, tried_at: Nanos, now: Nanos) -> Option<Range<Nanos>> {
         Some(tried_at.max(self.succeeded_at)..now)
-            .filter(|stall| stall.end >= stall.start + STALL_LEAST)
+            .filter(|stall| stall.end >= stall.start + self.limit.map_or(STALL_LEAST, |limit| limit.min(STALL_LEAST)))
     }
 
     fn length(&self, tried_at: Nanos, now: Nanos) -> Nanos {
@@ -72,9 +74,24 @@ pub struct Availability {
     pub faults: Vec<TimedFault>,
     /// Whether clients have stopped to draw operations.
     pub is_over: bool,
+    /// Whether too few nodes are up and connected for anybody to expect service.
+    is_excused: bool,
 }
 
 impl Availability {
+    pub(crate) fn new(limit: Option<Nanos>) -> Self {
+        let stalls = Stalls { limit, ..Stalls::default() };
+        Self { reads: stalls.clone(), writes: stalls, ..Self::default() }
+    }
+
+    /// Stops the clock of both stalls, or starts it anew.
+    pub(crate) fn excuse(&mut self, is_excused: bool, now: Nanos) {
+        if std::mem::replace(&mut self.is_excused, is_excused) != is_excused && !self.is_over {
+            self.reads.add(&(now..now), true);
+            self.writes.add(&(now..now), true);
+        }
+    }
+
     pub(crate) fn add(
         &mut self,
         operation: Range<Nanos>,
@@ -82,7 +99,7 @@ impl Availability {
         is_ok: bool,
     ) {
         for (stalls, counts) in [(&mut self.reads, reads), (&mut self.writes, writes)] {
-            if counts && !self.is_over {
+            if counts && !self.is_over && !self.is_excused {
                 stalls.add(&operation, is_ok);
             }
         }

@@ -7,7 +7,7 @@ use quorate_databases::topology::{Layout, Node, Replicas, Tolerance};
 use quorate_harness::promise::{
     Condition, Hazards, Promise, data_centre_guarantees, keeps_acknowledged,
 };
-use quorate_harness::protocol::{Configuration, Durability, Reads, Setting};
+use quorate_harness::protocol::{Configuration, Durability, Setting};
 use quorate_harness::runbook::Outage;
 
 use super::durability::cause_of_loss;
@@ -50,6 +50,8 @@ pub struct Guarantee {
     pub may_lag: bool,
     /// Whether writes are acknowledged before they are on disk.
     pub needs_power: bool,
+    /// What elects the leader, if nothing says where those nodes are.
+    pub unplaced_electors: Option<&'static str>,
 }
 
 impl Guarantee {
@@ -161,6 +163,10 @@ pub fn guarantee_for(
         loss: cause_of_loss(&config, Some(&modelled), question.hazards, &promise),
         may_lag: reads_may_lag(&config, promise.condition),
         needs_power: config.durability != Durability::SyncBeforeAck,
+        unplaced_electors: (behaviour.electors)(choice).filter(|_| {
+            let mut roles = deployment.topology.nodes.iter().flat_map(|node| &node.roles);
+            choice.n() > 1 && !roles.any(|role| role.is_separate())
+        }),
         config: choice.database_config(),
         title: choice.to_string(),
         promise,
@@ -260,7 +266,6 @@ pub fn remedies_for(
 
 /// Whether followers answer reads, and nothing keeps them from missing an acknowledged write.
 fn reads_may_lag(config: &Configuration, guaranteed: Condition) -> bool {
-    let asks_followers = config.protocol.has(Setting::READS)
-        && matches!(config.reads, Reads::Any | Reads::AnyUncommitted | Reads::AnyReplayed);
+    let asks_followers = config.protocol.has(Setting::READS) && config.reads_locally();
     asks_followers && config.n > 1 && !guaranteed.forbids(Anomaly::StaleRead)
 }

@@ -34,8 +34,10 @@ pub enum Cause {
     LowerVersion,
     /// The same, unless the server orders writes in another way, which its description does not say.
     UnknownVersions,
-    /// A standby takes over after these nodes have failed.
-    Promotion(Vec<String>),
+    /// The cluster goes on without these nodes, which may be the only ones to have a write.
+    OnlyOn(Vec<String>),
+    /// The same for the nodes that the user has named as down.
+    OnNodesThatAreDown,
     /// A write is on one node only, or a failover rolls it back.
     TooFewCopies,
     /// Writes are acknowledged before they are on disk, unlike with the usual safe setting.
@@ -49,6 +51,11 @@ pub enum Cause {
     },
     /// The only zone of this kind, if one is known.
     TooFewZones(Domain, Option<String>),
+    /// No placement of what elects the leader survives the loss of either zone.
+    TwoZones {
+        electors: &'static str,
+        domain: Domain,
+    },
     Outage(Outage),
 }
 
@@ -71,7 +78,9 @@ impl fmt::Display for Cause {
             Self::Failover => f.write_str("a failover can lose acknowledged writes"),
             Self::LowerVersion => f.write_str("an acknowledged write is lost if it misses an earlier write, and takes a lower version"),
             Self::UnknownVersions => f.write_str("version counters would lose acknowledged writes with these quorums, and `server.quorums` does not state its `versions`"),
-            Self::Promotion(nodes) => write!(f, "a failover after losing {} can lose acknowledged writes", some_of(nodes)),
+            Self::OnlyOn(nodes) => write!(f, "losing {} can lose acknowledged writes, since the cluster goes on without them", some_of(nodes)),
+            Self::OnNodesThatAreDown => f.write_str("acknowledged writes may be only on the nodes that are down"),
+            Self::TwoZones { electors, domain } => write!(f, "a majority of the {electors} is lost with one of the two {}s, wherever they run", domain.name()),
             Self::TooFewCopies => f.write_str("it can lose acknowledged writes"),
             Self::TooFewNodes { reads, writes } => {
                 let stopped = operations(reads <= writes, writes <= reads).unwrap_or_default();

@@ -17,6 +17,8 @@ pub enum Missed {
     Latency,
     /// More reads are stale.
     Staleness,
+    /// A failover takes longer.
+    Downtime,
 }
 
 impl From<Requirement> for Missed {
@@ -42,6 +44,7 @@ impl Missed {
             Self::DataCentre => "data centre",
             Self::Latency => "latency",
             Self::Staleness => "staleness",
+            Self::Downtime => "downtime",
         }
     }
 }

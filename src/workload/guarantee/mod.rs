@@ -15,6 +15,7 @@ mod cause;
 mod durability;
 mod events;
 mod impairment;
+mod latency;
 mod levels;
 mod missed;
 mod of_run;
@@ -35,6 +36,7 @@ pub use answer::{
 pub use breach::Breach;
 pub use cause::Cause;
 pub use events::StepAnswer;
+pub use latency::LatencyLimit;
 pub use missed::Missed;
 pub use parts::{Consistency, Failure, Guaranteed};
 pub use question::Question;

@@ -1,6 +1,5 @@
 //! The three parts of a guarantee, in the form that requirements are held against.
 
-use quorate_databases::settings::Assumption;
 use quorate_databases::topology::Domain;
 use quorate_harness::promise::Condition;
 
@@ -51,15 +50,21 @@ impl Answer {
         availability.extend(
             guarantee.outage.clone().map(|outage| (Failure::Assumed, Cause::Outage(outage))),
         );
+        let mut of_electors = Vec::new();
         for domain in [Domain::Rack, Domain::Region] {
-            let mut zones = self.tolerance.zones.iter().filter(|zone| zone.domain == domain);
-            if let (only, None) = (zones.next(), zones.next()) {
-                availability.push((
-                    Failure::Zone(domain),
-                    Cause::TooFewZones(domain, only.map(|zone| zone.name.clone())),
-                ));
+            let zones = self.tolerance.zones.iter().filter(|zone| zone.domain == domain);
+            match (&zones.take(3).collect::<Vec<_>>()[..], guarantee.unplaced_electors) {
+                (few @ ([] | [_]), _) => {
+                    let cause = Cause::TooFewZones(domain, few.first().map(|zone| zone.name.clone()));
+                    availability.push((Failure::Zone(domain), cause));
+                }
+                // One of two zones has at least half of them.
+                ([_, _], Some(electors)) => of_electors.push((Failure::Zone(domain), Cause::TwoZones { electors, domain })),
+                _ => {}
             }
         }
+        let is_of_zones = |(failure, _): &&(Failure, Cause)| matches!(failure, Failure::Zone(_));
+        let in_one_zone: Vec<_> = availability.iter().filter(is_of_zones).cloned().collect();
         for weakness in Weakness::all_of(self) {
             let (part, failure) = match weakness.severity {
                 Severity::Stopped => (&mut availability, Failure::Assumed),
@@ -75,11 +80,13 @@ impl Answer {
             };
             part.push((failure, Cause::Weakness(weakness)));
         }
+        availability.extend(of_electors);
         let (reads, writes) = self.tolerance.survived();
         availability
             .push((Failure::Nodes(reads.min(writes) + 1), Cause::TooFewNodes { reads, writes }));
         durability.extend(guarantee.loss.clone().map(|cause| (Failure::Assumed, cause)));
-        durability.extend(self.lossy_promotion(reads.min(writes)));
+        durability.extend(self.loss_with_nodes(reads.min(writes)));
+        durability.extend(in_one_zone);
         let consistency = Consistency {
             condition: guarantee.promise.condition,
             needs_clocks: guarantee.needs_clocks(),
@@ -89,16 +96,15 @@ impl Answer {
         Guaranteed { consistency, durability, availability, needs_power: guarantee.needs_power }
     }
 
-    /// Unlike an election, a promotion needs no quorum. So a cluster may go on without all nodes that have some write.
-    fn lossy_promotion(&self, survived: usize) -> Option<(Failure, Cause)> {
-        self.guarantee
-            .assumptions
-            .iter()
-            .find(|assumption| assumption.name == Assumption::FAILOVER)?;
+    /// Unless a quorum of its replicas decides, a cluster may go on without all nodes that have some write.
+    fn loss_with_nodes(&self, survived: usize) -> Option<(Failure, Cause)> {
+        if self.tolerance.has_lost_data && self.tolerance.now().writes {
+            return Some((Failure::Assumed, Cause::OnNodesThatAreDown));
+        }
         let holders =
             self.tolerance.clients.iter().filter_map(|clients| clients.data.smallest(Domain::Node));
         let fewest =
             holders.min_by_key(|nodes| nodes.len()).filter(|nodes| nodes.len() <= survived)?;
-        Some((Failure::Nodes(fewest.len()), Cause::Promotion(fewest.to_vec())))
+        Some((Failure::Nodes(fewest.len()), Cause::OnlyOn(fewest.to_vec())))
     }
 }

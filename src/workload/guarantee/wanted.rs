@@ -8,7 +8,7 @@ use quorate_harness::support::wording::list;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{RequiredModel, Requirements};
+use super::{LatencyLimit, RequiredModel, Requirements};
 
 /// The weakest guarantees that can be required.
 pub const CONDITIONS: [(Condition, &str); 6] = [
@@ -31,8 +31,9 @@ pub struct Wanted {
     pub lose_rack: bool,
     pub lose_data_centre: bool,
     pub clients_in: Option<String>,
+    pub max_latency: Option<LatencyLimit>,
     #[serde(serialize_with = "write_time", deserialize_with = "read_time")]
-    pub max_latency: Option<Nanos>,
+    pub max_downtime: Option<Nanos>,
     pub percentile: Option<f64>,
     #[serde(deserialize_with = "read_share")]
     pub max_stale: Option<f64>,
@@ -93,6 +94,7 @@ impl Wanted {
             lose_data_centre: self.lose_data_centre || in_file.lose_data_centre,
             clients_in: self.clients_in.or(in_file.clients_in),
             max_latency: self.max_latency.or(in_file.max_latency),
+            max_downtime: self.max_downtime.or(in_file.max_downtime),
             percentile: self.percentile.or(in_file.percentile),
             max_stale: self.max_stale.or(in_file.max_stale),
         }

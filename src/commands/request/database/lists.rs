@@ -90,14 +90,19 @@ impl Vocabulary {
 }
 
 impl DatabaseOptions {
-    /// These options with each of the factors.
+    /// These options with each of the factors, and each place of the leader.
     pub fn with_factors(&self, factors: Option<&Factors>) -> Vec<Self> {
-        match factors {
+        let sized = match factors {
             None => vec![self.clone()],
             Some(Factors(all)) => {
                 all.iter().map(|rf| Self { rf: Some(rf.clone()), ..self.clone() }).collect()
             }
+        };
+        if self.leader_in.is_empty() {
+            return sized;
         }
+        let led = |one: &Self, place: &String| Self { leader_in: vec![place.clone()], ..one.clone() };
+        sized.iter().flat_map(|one| self.leader_in.iter().map(|place| led(one, place))).collect()
     }
 
     /// These options without those that may be lists.

@@ -43,6 +43,7 @@ pub struct DatabaseOptions {
     pub zone: Vec<String>,
     pub node: Vec<String>,
     pub controllers: Vec<String>,
+    pub leader_in: Vec<String>,
     pub down: Vec<String>,
 }
 
@@ -132,11 +133,37 @@ impl DatabaseOptions {
         options.counts = counts;
         options.nodes.clone_from(&self.node);
         options.controllers.clone_from(&self.controllers);
+        options.leader_in = self.leader()?.cloned();
         self.add_places(&mut options);
         if let Some(path) = system.filter(|name| is_server_file(name)) {
             Self::describe_server(path, &mut options)?;
         }
         Ok(options)
+    }
+
+    /// The one place of the leader, if any is given.
+    fn leader(&self) -> Result<Option<&String>> {
+        if self.leader_in.len() > 1 {
+            bail!("--leader-in {}: expected one place, or `quorate compare` for several", self.leader_in.join(","));
+        }
+        Ok(self.leader_in.first())
+    }
+
+    /// The regions and roles of real nodes. Some systems begin with their first node as the primary, so its region comes first.
+    fn real_nodes(&self) -> Result<(Option<String>, Vec<String>)> {
+        let (rf, mut roles) = (self.rf.as_ref().map(ToString::to_string), self.node.clone());
+        let Some(place) = self.leader()? else { return Ok((rf, roles)) };
+        let mut regions = self.rf.as_ref().map_or_default(|rf| rf.centres().to_vec());
+        let Some(own) = regions.iter().position(|(region, _)| region == place) else {
+            roles.push(format!("{place}:role=primary"));
+            return Ok((rf, roles));
+        };
+        if !roles.is_empty() {
+            bail!("--leader-in {place} renumbers the nodes that --node names; expected role=primary for one of them instead");
+        }
+        regions[..=own].rotate_right(1);
+        let counts: Vec<String> = regions.iter().map(|(region, count)| format!("{region}={count}")).collect();
+        Ok((Some(counts.join(",")), vec!["n1:role=primary".to_owned()]))
     }
 
     fn files(&self) -> Result<Vec<(String, String)>> {
@@ -297,6 +324,7 @@ impl DatabaseOptions {
             ("--racks", !self.racks.is_empty()),
             ("--node", !self.node.is_empty()),
             ("--controllers", !self.controllers.is_empty()),
+            ("--leader-in", !self.leader_in.is_empty()),
             ("--down", !self.down.is_empty()),
             ("--zone", !self.zone.is_empty()),
         ];
@@ -350,15 +378,17 @@ impl DatabaseOptions {
             set,
             with,
             node,
+            leader_in: Vec::new(),
             ..self.clone()
         };
         if let Some(name) = others.given() {
             bail!(
-                "{name} does not apply to a real database; expected only --n, --read, --write, --rf, --node, --with and --set"
+                "{name} does not apply to a real database; expected only --n, --read, --write, --rf, --node, --leader-in, --with and --set"
             );
         }
-        file.set_of_system("rf", "--rf", self.rf.as_ref().map(ToString::to_string));
-        file.set_of_system("node", "--node", Some(self.node.clone()).filter(|all| !all.is_empty()));
+        let ((rf, roles), option) = (self.real_nodes()?, if self.leader_in.is_empty() { "--node" } else { "--leader-in" });
+        file.set_of_system("rf", "--rf", rf);
+        file.set_of_system("node", option, Some(roles).filter(|all| !all.is_empty()));
         let settings = self.without_levels().of("").settings.into_iter();
         let settings: toml::Table = settings.map(|(name, value)| (name, value.into())).collect();
         let option = match (&self.set[..], &self.with[..]) {

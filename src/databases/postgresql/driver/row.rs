@@ -25,6 +25,7 @@ pub(crate) const DRIVER: Driver = Driver {
     started_with,
     surroundings: &[("no-failover", "on")],
     reported_config,
+    first_node_leads: true,
     relies_on: &[("off", UNSENT)],
     programs: &["postgres", "postmaster", "patroni"],
     helpers: &[HelperKind {

@@ -30,6 +30,7 @@ pub(crate) const DRIVER: Driver = Driver {
         is_same_program: true,
     }],
     failover: super::failover,
+    first_node_leads: true,
     has_deletes: true,
     ..Driver::new(&Redis)
 };

@@ -171,7 +171,7 @@ impl<R: LeaderRules> LeaderBased<R> {
     }
 
     /// Becomes leader. Its first entry commits those that earlier leaders have left.
-    fn lead(&mut self, cx: &mut Context<'_, Self>) {
+    pub(super) fn lead(&mut self, cx: &mut Context<'_, Self>) {
         let last = self.ledger.log.last().index;
         let follower = Follower { next: last + 1, ..Follower::default() };
         self.role = Role::Leading(Box::new(Lead {

@@ -10,10 +10,12 @@
 
 mod election;
 mod insync;
+mod placed;
 mod promise;
 mod reading;
 mod replication;
 
+pub use placed::{PlacedLeader, election_timeouts};
 pub(super) use promise::in_order;
 
 use std::collections::{BTreeSet, VecDeque};
@@ -219,11 +221,17 @@ impl<R: LeaderRules> Machine for LeaderBased<R> {
             }
             Record::Ledger(record) => Some(record),
         }));
+        // The first term belongs to a placed leader, whatever a disk has kept. So no other node can ever win it.
+        let placed = node_context.config.leader.as_ref().map(|placed| placed.node);
+        if term == 0 && placed.is_some() {
+            (term, voted) = (1, placed);
+        }
+        let is_new = node_context.incarnation == 0;
         Self {
             rules: R::default(),
             term,
             voted,
-            role: Role::Following(None),
+            role: Role::Following(placed.filter(|_| is_new)),
             silence: 0,
             commit: ledger.applied(),
             ledger,
@@ -238,6 +246,9 @@ impl<R: LeaderRules> Machine for LeaderBased<R> {
 
     fn begin(&mut self, cx: &mut Context<'_, Self>) {
         set_tick(cx);
+        if self.role == Role::Following(Some(cx.id())) {
+            self.lead(cx);
+        }
     }
 
     fn request(&mut self, request: ClientRequest, cx: &mut Context<'_, Self>) {

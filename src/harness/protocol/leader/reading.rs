@@ -1,10 +1,20 @@
 //! Reads that do not go through the log: a node answers them once it has applied their read index.
 
-use super::{LEASE, LeaderBased, LeaderRules, Message, Role, TICKS};
+use super::{LEASE, Lead, LeaderBased, LeaderRules, Message, Role, TICKS};
 use crate::protocol::leader::{
     COMMITS_UNMATCHED, LEASE_TOO_LONG, READS_BEFORE_OWN_ENTRY, READS_UNAPPLIED, READS_UNCONFIRMED,
 };
 use crate::protocol::prelude::*;
+
+impl Lead {
+    /// Whether waiting reads get their round of heartbeats now. As in etcd, reads that arrive during the round of other reads
+    /// share the next one.
+    fn needs_round(&self, config: &Configuration) -> bool {
+        self.waiting_reads.first().is_some_and(|(round, ..)| {
+            self.round == self.confirmed || config.leader.is_some() && *round > self.round
+        })
+    }
+}
 
 impl<R: LeaderRules> LeaderBased<R> {
     /// Handles a node's request for a read index.
@@ -26,7 +36,7 @@ impl<R: LeaderRules> LeaderBased<R> {
             return;
         }
         lead.waiting_reads.insert((lead.round + 1, from, serial));
-        if lead.round == lead.confirmed {
+        if lead.needs_round(cx.config()) {
             self.heartbeat(cx);
         }
     }
@@ -88,7 +98,7 @@ impl<R: LeaderRules> LeaderBased<R> {
             lead.waiting_reads.pop_first();
             cx.send(from, Message::ReadIndexResponse { term, serial, index });
         }
-        if lead.round == lead.confirmed && !lead.waiting_reads.is_empty() {
+        if lead.needs_round(cx.config()) {
             self.heartbeat(cx);
         }
     }

@@ -75,7 +75,10 @@ impl<R: LeaderRules> LeaderBased<R> {
         let is_up_to_date =
             follower.next > log.last().index && follower.sent_commit >= Some(commit);
         let lacks = !is_up_to_date || follower.lost.is_some();
-        if to == cx.id() || follower.is_busy || !lacks {
+        let has_news = follower.awaited < log.last().index.min(follower.next - 1 + BATCH as u64)
+            || follower.sent_commit < Some(commit);
+        let may_overlap = has_news && cx.config().leader.is_some();
+        if to == cx.id() || follower.is_busy && !may_overlap || !lacks {
             return;
         }
         follower.is_busy = true;
@@ -165,8 +168,11 @@ impl<R: LeaderRules> LeaderBased<R> {
         let Role::Leading(lead) = &self.role else { return 0 };
         let is_reached = |least: &u64| {
             let has = |(node, follower)| (value(follower) >= *least).then_some(node);
-            let nodes = (0..).zip(&lead.followers).filter_map(has).collect();
-            R::is_enough(cx.config(), cx.id(), nodes, insync(*least))
+            let nodes: NodeSet = (0..).zip(&lead.followers).filter_map(has).collect();
+            match cx.config().leader.as_ref().and_then(|placed| placed.waits_for.as_ref()) {
+                Some(rule) => rule.holds(&|node| nodes.contains(node as NodeId)),
+                None => R::is_enough(cx.config(), cx.id(), nodes, insync(*least)),
+            }
         };
         let greater = |most, value| if value > most && is_reached(&value) { value } else { most };
         lead.followers.iter().map(&value).fold(0, greater)

@@ -9,6 +9,7 @@ use quorate_checker::Consistency;
 use super::theory::{Condition, Hazards, Promise, QuorumCondition, promise};
 use crate::protocol::{Configuration, Level, Levels, Protocol};
 use crate::quorum::{Intersection, NodeSet, ReadWriteSystem, Rule, Zone, fewest_in_common};
+use crate::support::wording;
 
 /// The guarantee for the clients in one data centre.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,8 +75,17 @@ pub(super) fn across(config: &Configuration, levels: Levels, hazards: Hazards) -
     let Some(Missed { first, second, meeting }) = missed else {
         return Promise { remedy, ..general };
     };
-    let names = &system.names;
-    let (one, other) = (names.show(meeting.first), names.show(meeting.second));
+    // The nodes of a model are not those of the user, but the data centres are.
+    let by_centre = |nodes: NodeSet| {
+        let counts = config.data_centres.iter().map(|zone| (zone, zone.nodes.intersection(nodes).len()));
+        let parts: Vec<String> = counts
+            .filter(|(_, count)| *count > 0)
+            .map(|(zone, count)| format!("{} in {}", wording::counted(count as u64, "replica"), zone.name))
+            .collect();
+        parts.join(" and ")
+    };
+    let (one, other) = (by_centre(meeting.first), by_centre(meeting.second));
+    let other = if one == other { format!("another {other}") } else { other };
     let reason = if has_consensus(config) {
         format!(
             "The first is decided by {one}, the second by {other}, independently of each other: \

@@ -1,7 +1,6 @@
 //! The answer of a comparison.
 
 use quorate_compare::{Capacity, Scenario, WriteBackCost};
-use quorate_harness::support::time::show_duration;
 use quorate_harness::support::wording::sentence;
 use quorate_run::answer::{Answer, Facts, Rank};
 
@@ -9,6 +8,7 @@ use super::choice::ChoiceReport;
 use super::{ComparisonReport, gate, millis_in_table, percent_in_table, percentile, rate};
 use crate::report::deployment::assumptions;
 use crate::report::text::guarantee;
+use crate::report::{OutageTable, review};
 
 /// The share of the cores from which other programs get a warning.
 const BUSY: f64 = 0.4;
@@ -21,14 +21,21 @@ impl ComparisonReport<'_> {
         let mut facts = Facts::default();
         facts.paragraph(Rank::Decides, &self.subject());
         // A gate answers with its own table.
-        facts
-            .append_at_most(Rank::Decides.only_if(self.regressions.is_none()), self.figures(shown));
+        let (rank, outages) = (Rank::Decides.only_if(self.regressions.is_none()), self.outages());
+        facts.append_at_most(rank, outages.as_ref().map_or_default(|table| table.facts(choice.row())));
+        facts.append(self.failovers(choice.row()));
+        // Those tables have the healthy cluster at one rate, or else it was not asked for.
+        let is_told = (outages.is_some() || !self.results.failovers.is_empty()) && shown == [Scenario::Healthy] && !self.plan.rates.are_several();
+        facts.append_at_most(rank.only_if(!is_told), self.figures(shown));
         facts.append(self.regressions.map_or_default(gate::facts));
         let is_in_headline = self.regressions.is_none() && headline.exit_code() == 0;
         if choice.row().is_some() && !is_in_headline {
             facts.entry(Rank::Decides, "best", &choice.name());
         }
         facts.append(choice.facts());
+        if let Some(table) = &outages {
+            facts.append(choice.row().map_or_default(|row| table.about_winner(row)));
+        }
         facts.entry(
             Rank::Weakens,
             "inversions",
@@ -47,12 +54,17 @@ impl ComparisonReport<'_> {
             let rank = match label {
                 "not tested" | "note" | "shards" => Rank::Weakens,
                 "cluster" => Rank::Decides.only_if(!self.plan.is_simulated()),
+                "clients" => Rank::Decides.only_if(outages.is_none()),
                 "load" | "method" | "predicted" | "members" => Rank::Background,
                 _ => Rank::Decides,
             };
             facts.entry(rank, label, &text);
         }
         facts.append(self.grounds());
+        facts.append(outages.as_ref().map_or_default(OutageTable::assumptions));
+        if let Some((site, provenance)) = outages.map(|table| table.site()).zip(self.provenance) {
+            facts.add(Rank::Background, review(site.topology(), Some(&site.links), &provenance.command));
+        }
         facts.listing(Rank::Background, &self.in_full());
         facts.warn(&self.warnings());
         Answer::new(headline, facts)
@@ -62,7 +74,10 @@ impl ComparisonReport<'_> {
     fn subject(&self) -> String {
         let place = if self.plan.is_simulated() { "simulated" } else { "measured on" };
         let cluster = self.shared_cluster().unwrap_or_else(|| "several clusters".to_owned());
-        let load = self.plan.rows.first().map_or_default(|row| self.load(row));
+        let load = match self.outages() {
+            Some(table) => table.subject(),
+            None => self.plan.rows.first().map_or_default(|row| self.load(row)),
+        };
         format!("{place} {cluster}; {load}")
     }
 
@@ -168,11 +183,11 @@ impl ComparisonReport<'_> {
         sentences.into_iter().flatten().reduce(|one, other| format!("{one} {other}"))
     }
 
-    /// With several rates or a limit on latency, a heading, and the highest rate of each configuration.
+    /// With several rates, a heading, and the highest rate of each configuration.
     pub(super) fn capacities(&self, scenario: Scenario) -> Option<(String, Vec<(usize, String)>)> {
         let objective = self.plan.objective;
         let limit = objective.map(|one| {
-            format!(" with {} within {}", percentile(one.quantile), show_duration(one.latency))
+            format!(" with {} within {}", percentile(one.quantile), one.latency.in_words())
         });
         let of = |row: usize| {
             let text = match Capacity::of(&self.results.of(row, scenario), objective) {
@@ -190,7 +205,7 @@ impl ComparisonReport<'_> {
             };
             (row, text)
         };
-        (self.plan.rates.are_several() || objective.is_some()).then(|| {
+        self.plan.rates.are_several().then(|| {
             (
                 format!("Highest rate sustained{}", limit.unwrap_or_default()),
                 (0..self.plan.rows.len()).map(of).collect(),

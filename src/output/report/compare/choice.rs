@@ -6,8 +6,8 @@ use quorate_compare::ranking::Loss;
 use quorate_compare::verdict::{Choice, Compared, Of, READS, WRITES, reasons};
 use quorate_compare::{Placed, Point, Scenario};
 use quorate_databases::settings::{DatabaseSetting, Value};
-use quorate_harness::support::time::Nanos;
-use quorate_harness::support::wording::{percent_as_option, sentence};
+use quorate_harness::support::time::{Nanos, show_duration};
+use quorate_harness::support::wording::{percent_as_option, percentile, sentence};
 use quorate_run::answer::{Facts, Rank};
 use quorate_workload::guarantee::Missed;
 
@@ -37,7 +37,10 @@ impl ChoiceReport<'_> {
             .demands
             .staleness
             .map(|most| format!("at most {} of reads stale", percent_as_option(most)));
-        let wanted = [required(&plan.requirements()), Vec::from_iter(stale)].concat().join("; ");
+        let latency = plan.objective.map(|limit| format!("at most {} at {}", limit.latency.in_words(), percentile(limit.quantile)));
+        let downtime = plan.demands.downtime.map(|most| format!("at most {} without writes", show_duration(most)));
+        let limits = [latency, stale, downtime].into_iter().flatten().collect();
+        let wanted = [required(&plan.requirements()), limits].concat().join("; ");
         let Some(best) = self.best() else {
             let none = if plan.rows.iter().any(quorate_compare::Row::is_weakened_by_faults) {
                 "use none of these: with each, the faults of the workload let reads miss acknowledged writes"

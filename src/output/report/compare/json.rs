@@ -50,7 +50,11 @@ impl ComparisonReport<'_> {
             "load": plan.rows.first().map(|row| self.load(row)),
             "about": self.facts().iter().map(|(label, text)| format!("{label}: {text}")).collect::<Vec<_>>(),
             "node_model": results.nodes,
-            "limit": plan.objective.map(|one| json!({ "latency_ns": one.latency, "quantile": one.quantile })),
+            "limit": plan.objective.map(|one| json!({
+                "latency_ns": one.latency.of_both(), "read_ns": one.latency.read, "write_ns": one.latency.write, "quantile": one.quantile,
+            })),
+            "outages": self.outages().map(|table| table.json()),
+            "failovers": self.failovers_json(),
             "highest_rates": pairs.map(capacity).collect::<Vec<_>>(),
             "regressions": self.regressions.map(|regressions| &regressions.found),
             "cells": results.points.iter().map(|point| self.cell(point)).collect::<Vec<_>>(),

@@ -5,6 +5,7 @@ mod brief;
 mod chart;
 mod choice;
 mod csv;
+mod failovers;
 mod gate;
 mod grid;
 mod hdr;
@@ -26,7 +27,7 @@ use quorate_compare::{ClientStats, Point, Scenario};
 use quorate_harness::support::statistics::Estimate;
 use quorate_harness::support::wording::{millis_in_table, percent_in_table, percentile};
 
-use super::ranking;
+use super::{OutageTable, ranking};
 
 pub use hdr::{HDR_HEADER, hdr_lines};
 pub use page::PageHead;
@@ -43,7 +44,11 @@ impl<'r> Deref for ComparisonReport<'r> {
     }
 }
 
-impl ComparisonReport<'_> {
+impl<'r> ComparisonReport<'r> {
+    fn outages(&self) -> Option<OutageTable<'r>> {
+        OutageTable::of(self.0, &|row| self.name(row))
+    }
+
     fn stale_share(&self, point: &Point, seen: &ClientStats) -> String {
         ranking::stale_share(seen, self.row(point).guarantee(point.scenario))
     }

@@ -19,7 +19,7 @@ use super::risks::{LOSS_COLUMNS, Losses};
 use super::{ComparisonReport, margin, millis_in_table, percent_in_table, rate, shown};
 use crate::report::chart::dark_style;
 use crate::report::chart::svg::{Picture, path};
-use crate::report::{Head, STYLE};
+use crate::report::{Head, STYLE, diagram};
 use crate::view;
 
 const OWN_STYLE: &str = concat!(include_str!("page.css"), include_str!("heat.css"));
@@ -35,10 +35,12 @@ pub struct PageHead {
 }
 
 impl PageHead {
-    /// The head of a page is the answer, whose grids the page draws by itself.
+    /// The head of a page is the answer. The page draws the grids over R and W by itself, and has a footer.
     pub fn of(answer: &Answer, chosen: Option<usize>) -> Self {
         let is_drawn = |content: &Content| match content {
-            Content::Grid { .. } => true,
+            // A table of outages or failovers has a title in its corner.
+            Content::Grid { rows, .. } => rows[0][0].is_empty(),
+            Content::Review { .. } => true,
             Content::Paragraph { text } => text.contains('◀'),
             _ => false,
         };
@@ -72,6 +74,7 @@ fn loss(one: &Ranked, candidate: &Candidate, best: Option<&Ranked>) -> String {
         Missed::DataCentre => "it stops if a data centre is lost".to_owned(),
         Missed::Latency => "its latency exceeds the limit".to_owned(),
         Missed::Staleness => "its stale reads may exceed the limit".to_owned(),
+        Missed::Downtime => "its failovers take too long".to_owned(),
     };
     if !one.missed.is_empty() {
         return one.missed.iter().map(clause).collect::<Vec<_>>().join(", and ");
@@ -108,12 +111,13 @@ impl ComparisonReport<'_> {
     pub fn page(&self, answer: Option<PageHead>) -> String {
         let PageHead { title, body, chosen, losses } =
             answer.unwrap_or_else(|| self.head(&self.answer(&self.plan.scenarios[..1])));
-        let first = self.plan.scenarios[0];
+        let (first, site) = (self.plan.scenarios[0], self.outages().map(|table| table.site()));
         let body = html! {
             main {
                 header { h1 { (title) } p.source { (self.source()) } p.note { (first.name()) ": " (self.condition(first)) }
                     @let (grids, chart) = (self.grids_of_page(chosen), self.main_chart(first, chosen, &losses));
-                    @if grids.0.is_empty() { (chart) (body) } @else { (grids) (body) (chart) }
+                    @if let Some(site) = site { (body) div.wide { (diagram::plain_picture(site.topology()).element()) } (grids) (chart) }
+                    @else if grids.0.is_empty() { (chart) (body) } @else { (grids) (body) (chart) }
                 }
                 @for scenario in &self.plan.scenarios { "\n" (self.section_of_page(*scenario, chosen))
                 }
@@ -122,7 +126,7 @@ impl ComparisonReport<'_> {
                 footer { (definitions(&self.facts_of_page())) }
             }
         };
-        let style = [STYLE, OWN_STYLE, &dark_style(&body.0)].concat();
+        let style = [STYLE, OWN_STYLE, site.map_or("", |_| diagram::STYLE), &dark_style(&body.0)].concat();
         Head { title: "Quorate: comparison", style: &style, policy: None }.page(&body)
     }
 

@@ -5,7 +5,6 @@ use std::fmt::Write;
 use quorate_compare::verdict::row_name;
 use quorate_compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
 use quorate_harness::support::statistics::Estimate;
-use quorate_harness::support::time::show_duration;
 
 use super::choice::ChoiceReport;
 use super::names::troubles;
@@ -77,6 +76,10 @@ impl ComparisonReport<'_> {
                 "a further run of each configuration, in which a node fails",
             );
         }
+        for kind in &plan.failovers {
+            let text = format!("{}: a further run of each configuration, with {}", kind.name(), counted(plan.failover_count.into(), "failover"));
+            entry(&mut out, "failovers", &text);
+        }
         entry(&mut out, "load", &self.load(row));
         let preloading = plan
             .preload
@@ -101,7 +104,7 @@ impl ComparisonReport<'_> {
             entry(
                 &mut out,
                 "limit",
-                &format!("{} within {}", percentile(limit.quantile), show_duration(limit.latency)),
+                &format!("{} within {}", percentile(limit.quantile), limit.latency.in_words()),
             );
         }
         let runs =

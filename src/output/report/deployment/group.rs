@@ -165,7 +165,7 @@ impl Explained<'_> {
             if has_availability { Rank::Decides } else { in_full },
             self.survival(tolerance),
         );
-        facts.append(self.zones(tolerance, in_full));
+        facts.append(self.zones(tolerance, in_full.only_if(self.outages.is_empty())));
         facts.entries(Rank::Background, "upkeep", &group.answer.guarantee.upkeep);
         if let Some(system) = Settings::named(&self.deployment.system) {
             facts.entry(Rank::Background, "source", system.behaviour.source);

@@ -33,6 +33,8 @@ pub struct Explained<'a> {
     /// The changes of files that would meet the requirements, each with its place.
     pub fixes: Vec<String>,
     pub answers: Answers,
+    /// What each outage does; empty unless that was asked.
+    pub outages: Facts,
     /// `None` if nothing was asked that may be answered with no.
     pub conclusion: Option<Conclusion>,
     pub has_runbook: bool,
@@ -303,7 +305,7 @@ impl Explained<'_> {
             facts.paragraph(Rank::Decides, &self.subject(&groups[0]));
         }
         facts.append(self.requirements());
-
+        facts.append(self.outages.clone());
         facts.entries(Rank::Decides, "fix", &self.fixes);
         let problems = self.review.problems().filter(|problem| !headline.contains(problem));
         facts.entries(Rank::Decides, "invalid", &problems.collect::<Vec<_>>());

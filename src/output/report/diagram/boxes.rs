@@ -68,7 +68,7 @@ fn framed(kind: &str, name: &str, nodes: &[usize], inside: Part) -> Part {
 }
 
 /// These nodes by a property, in the order of their first.
-fn grouped<'t>(
+pub(in crate::report) fn grouped<'t>(
     topology: &'t Topology,
     nodes: &[usize],
     by: fn(&Node) -> &str,

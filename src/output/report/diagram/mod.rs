@@ -1,11 +1,11 @@
 //! A deployment as a picture, and as a page on which a click takes nodes down.
 
-mod boxes;
+pub(super) mod boxes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
-use quorate_databases::topology::{BlockingSets, Domain, RegionClients, Rules};
+use quorate_databases::topology::{BlockingSets, Domain, RegionClients, Rules, Topology};
 use quorate_explain::{Diagram, Group, Ruled};
 use quorate_harness::support::escape;
 use quorate_harness::support::wording::{counted, some_of};
@@ -20,7 +20,7 @@ use super::{Explained, fingerprint};
 use crate::view;
 use crate::view::layout::in_users_words;
 
-const STYLE: &str = include_str!("../style/diagram.css");
+pub(super) const STYLE: &str = include_str!("../style/diagram.css");
 const PAGE_STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 const MARGIN: f64 = 20.0;
@@ -194,6 +194,13 @@ impl Drawn<'_> {
         };
         Head { title: &self.explained.headline(), style: &style, policy: Some(&policy) }.page(&body)
     }
+}
+
+/// Only the nodes in their racks and regions.
+pub(super) fn plain_picture(topology: &Topology) -> Picture {
+    let cluster = boxes::cluster(topology, &[], &|_| Vec::new(), ROW);
+    let size = (cluster.size.0 + 2.0 * MARGIN, cluster.size.1 + 2.0 * MARGIN);
+    Picture { class: "diagram", label: "The nodes of the cluster".to_owned(), size, content: moved((MARGIN, MARGIN), &cluster.content) }
 }
 
 /// A text in lines of about so many characters.

@@ -11,6 +11,7 @@ use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::support::time::Nanos;
 use quorate_harness::world::{Completion, World};
 
+use super::failover::Acks;
 use super::loss::Missing;
 use super::preload::{FirstValues, PRELOADED};
 use super::routes::Routes;
@@ -71,6 +72,8 @@ pub(super) struct Dispatcher<'l> {
     open: usize,
     /// The acknowledged writes, if they are collected.
     pub(super) acknowledged: Option<Missing>,
+    /// Set while writes only go on until a failover is over.
+    pub(super) acks: Option<Acks>,
     /// The keys whose preloading had an unknown outcome.
     pub(super) unsettled: Vec<Key>,
     /// The response to the last preloading write that was not acknowledged.
@@ -91,6 +94,7 @@ impl<'l> Dispatcher<'l> {
             served: Vec::new(),
             open: 0,
             acknowledged: None,
+            acks: None,
             unsettled: Vec::new(),
             last_failure: None,
         }
@@ -157,6 +161,9 @@ pub(super) fn dispatch(
         let now = runner.world.now();
         if batch.has_faults && runner.inject(now)? {
             continue;
+        }
+        if clients.acks.as_mut().is_some_and(|acks| acks.is_enough(now, runner.world.is_applying())) {
+            next = batch.arrivals.len();
         }
         while let Some(arrival) = batch.arrivals.get(next).filter(|one| start + one.due <= now) {
             let nodes = match batch.nodes {
@@ -287,6 +294,9 @@ fn receive(
         (&mut clients.acknowledged, operation.action, kind)
     {
         all.entry(operation.key).or_default().insert(value);
+    }
+    if let Some(acks) = clients.acks.as_mut().filter(|_| kind == EventKind::Ok) {
+        acks.add(key, node, begun, now);
     }
     if kind != EventKind::Ok && operation.action == Action::Write(PRELOADED) {
         clients.unsettled.extend((kind == EventKind::Info).then_some(operation.key));

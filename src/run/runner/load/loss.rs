@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use quorate_checker::EventKind;
 use quorate_harness::client::{Action, Operation, Response};
 use quorate_harness::generator::{Arrival, Arrivals, Function};
-use quorate_harness::nemesis::{Fault, FaultAction, FaultKind};
+use quorate_harness::nemesis::Fault;
 use quorate_harness::protocol::{Key, NodeId, NodeSet, Value};
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::Nanos;
@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use super::super::phase::Phase;
 use super::dispatch::{Batch, Dispatcher, dispatch};
-use super::{AnyWorld, Load, RunError, Runner, Watch, connect, unmeasured, write_keys};
+use super::{AnyWorld, Failover, Load, RunError, Runner, Watch, connect, unmeasured, write_keys};
 use crate::record::Recorder;
 use crate::runner::runbook::{await_upkeep, repair_finally};
 use crate::runner::{Run, ending};
@@ -114,12 +114,7 @@ pub fn count_lost_writes(
 
     let victim = runner.world.any_leader().or(load.routing.nodes.iter().last()).unwrap_or(0);
     let others = NodeSet::first(n).without(victim);
-    let links = others.iter().flat_map(|other| [(other, victim), (victim, other)]);
-    let cut = Fault::of(&FaultKind::PARTITION, FaultAction::Cut(links.collect()));
-    let kill = Fault::of(
-        &FaultKind::CRASH,
-        FaultAction::Kill { nodes: vec![victim], lose_unsynced: false },
-    );
+    let [kill, cut] = Failover::ALL.map(|kind| kind.of(victim, n));
     runner.apply(&cut)?;
     await_upkeep(&mut runner, false, watch)?;
     write_evenly(&mut runner, &mut clients, load, 1, watch)?;
@@ -150,7 +145,7 @@ pub fn count_lost_writes(
     Ok((ending::end(runner, watch)?.0, lost))
 }
 
-fn count(missing: &Missing) -> u64 {
+pub(super) fn count(missing: &Missing) -> u64 {
     missing.values().map(|values| values.len() as u64).sum()
 }
 
@@ -175,7 +170,7 @@ fn write_evenly(
 }
 
 /// The number of values that none of these nodes returns; `None` if the key of one could not be read.
-fn search(
+pub(super) fn search(
     runner: &mut Runner<'_, impl AnyWorld>,
     missing: &mut Missing,
     nodes: NodeSet,

@@ -6,10 +6,12 @@
 //! ```
 
 mod dispatch;
+mod failover;
 mod loss;
 mod preload;
 mod routes;
 
+pub use failover::{Failover, Failovers, Repeats, time_failovers};
 pub use loss::{LostWrites, count_lost_writes};
 pub use preload::{FirstValues, Stall, preload};
 pub use routes::Routing;

@@ -152,8 +152,11 @@ impl RealChecks {
 pub(super) fn prepare(runner: &mut Runner<'_, impl AnyWorld>) {
     let service = &mut runner.evidence.timing.service;
     service.has_real_nodes = runner.world.origin().is_some();
+    let limit = runner.workload.max_downtime;
+    if runner.workload.target.is_existing() || limit.is_some() {
+        service.availability = Some(Availability::new(limit));
+    }
     if runner.workload.target.is_existing() {
-        service.availability = Some(Availability::default());
         runner.nemesis.begin_with_leader();
     }
 }
@@ -326,9 +329,13 @@ pub(super) fn note_fault(runner: &mut Runner<'_, impl AnyWorld>, fault: &Fault, 
     if changed && service.has_real_nodes {
         let value = fault.to_datum(&runner.workload.node_names);
         runner.world.note_fault(format!("{}: {}", fault.name(), targets_in_words(&value)));
-        if let Some(seen) = &mut service.availability {
-            seen.add_fault(fault, &value, now);
+    }
+    if let Some(seen) = &mut service.availability {
+        let workload = &runner.workload;
+        if changed {
+            seen.add_fault(fault, &fault.to_datum(&workload.node_names), now);
         }
+        seen.excuse(runner.faults.connected_nodes(workload.config.n) < workload.nodes_that_must_serve(), now);
     }
     if !changed && !fault.is_end && service.has_real_nodes {
         *service.void.entry(fault.kind.name).or_default() += 1;
