@@ -229,7 +229,8 @@ fn condition(name: &str) -> Result<Condition, String> {
         "slow-links" | "slow-node" | "slow" => "one-slow-node",
         _ => name,
     };
-    let all = [&Scenario::ALL.map(Condition::Lasting)[..], &Failover::ALL.map(Condition::Failover)].concat();
+    let all = [&Scenario::ALL.map(Condition::Lasting)[..], &Failover::ALL.map(Condition::Failover)]
+        .concat();
     let name_of = |condition| match condition {
         Condition::Lasting(scenario) => scenario.name(),
         Condition::Failover(kind) => kind.name(),

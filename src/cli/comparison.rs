@@ -15,12 +15,17 @@ use crate::cli::{Exit, print};
 /// That of this process, without passwords.
 pub(super) fn command_line() -> String {
     let arguments = std::env::args_os().skip(1).map(|it| without_password(&it.to_string_lossy()));
-    arguments.fold("quorate".to_owned(), |line, word| format!("{line} {}", escape::shell_word(&word)))
+    arguments
+        .fold("quorate".to_owned(), |line, word| format!("{line} {}", escape::shell_word(&word)))
 }
 
 /// That of this process.
 pub(super) fn provenance() -> Provenance {
-    Provenance { date: store::date(store::now()), command: command_line(), machine: machine::description() }
+    Provenance {
+        date: store::date(store::now()),
+        command: command_line(),
+        machine: machine::description(),
+    }
 }
 
 pub(super) fn show(comparison: &Comparison, ci: &CiArgs, output: OutputArgs) -> Result<Exit> {

@@ -149,19 +149,34 @@ impl Recommend {
     }
 
     /// The places of the leader to choose from, each with a node there; none if it has one, or if that makes no difference.
-    fn leader_places(&self, deployment: &Deployment, system: &Settings) -> Result<Vec<(String, usize)>> {
+    fn leader_places(
+        &self,
+        deployment: &Deployment,
+        system: &Settings,
+    ) -> Result<Vec<(String, usize)>> {
         let (topology, listed) = (&deployment.topology, &self.request.cluster.database.leader_in);
         if listed.len() > 1 {
-            let place = |name: &String| Ok((name.clone(), leader_in(name, system, topology).map_err(Error::msg)?));
+            let place = |name: &String| {
+                Ok((name.clone(), leader_in(name, system, topology).map_err(Error::msg)?))
+            };
             return listed.iter().map(place).collect();
         }
-        let are_apart = !topology.zones(Domain::Region).names.is_empty() || self.request.cluster.latencies.is_some();
-        let is_open = are_apart && topology.primary().is_none() && system.behaviour.roles.contains(&Role::Primary);
-        Ok(Some(topology.leader_places()).filter(|all| is_open && all.len() > 1).unwrap_or_default())
+        let are_apart = !topology.zones(Domain::Region).names.is_empty()
+            || self.request.cluster.latencies.is_some();
+        let is_open = are_apart
+            && topology.primary().is_none()
+            && system.behaviour.roles.contains(&Role::Primary);
+        Ok(Some(topology.leader_places())
+            .filter(|all| is_open && all.len() > 1)
+            .unwrap_or_default())
     }
 
     /// The simulation of these candidates under the user's load.
-    fn plan(&self, candidates: &[Candidate], (requirements, cluster): Asked<'_>) -> Result<Benchmark> {
+    fn plan(
+        &self,
+        candidates: &[Candidate],
+        (requirements, cluster): Asked<'_>,
+    ) -> Result<Benchmark> {
         let has_table = needs_table(&cluster.deployment.topology, &self.request.wanted);
         let placed = |place: usize| has_table.then(|| with(cluster, &candidates[place]));
         let mut plan = self.simulation.plan(&self.request, (candidates, &placed), requirements)?;
@@ -185,11 +200,8 @@ impl Recommend {
         asked @ (requirements, _): Asked<'_>,
         simulation: Simulation,
     ) -> Result<[Vec<Candidate>; 2]> {
-        let mut short = Benchmark {
-            scenarios: vec![Scenario::Healthy],
-            rounds: 1,
-            ..self.plan(all, asked)?
-        };
+        let mut short =
+            Benchmark { scenarios: vec![Scenario::Healthy], rounds: 1, ..self.plan(all, asked)? };
         // Settings that miss a limit in the healthy cluster miss it anyway.
         short.rows.iter_mut().for_each(|row| row.site = None);
         if let ops @ ..1000 = PRESELECTION_OPS / all.len() as u64 {
@@ -361,7 +373,9 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
     answer.facts.warn(&warnings::so_far());
     match answer.exit_code() {
         0 => {}
-        2 if results.outages.values().any(Column::lacks_electors) => advise(&mut answer, Lack::Electors),
+        2 if results.outages.values().any(Column::lacks_electors) => {
+            advise(&mut answer, Lack::Electors)
+        }
         2 if !results.is_interrupted => advise(&mut answer, Lack::Rounds),
         _ => advise(&mut answer, Lack::Settings(&theory)),
     }

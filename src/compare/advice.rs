@@ -341,7 +341,9 @@ impl Row {
         if workload.config.data_centres.len() > 1 && !workload.target.is_existing() {
             return real.deployment(&workload.node_names);
         }
-        quorate_explain::Options::from(&real.terms_as_discovered(workload.config.n)?).deployment().ok()
+        quorate_explain::Options::from(&real.terms_as_discovered(workload.config.n)?)
+            .deployment()
+            .ok()
     }
 
     /// Adds what `explain` says about the settings of a real cluster, if it has a rule for them.
@@ -543,7 +545,12 @@ impl Results {
         let first = *self.of(place, *plan.scenarios.first()?).first()?;
         let column = self.outages.get(&place).filter(|_| row.untimed.is_none());
         let mut measured = self.judge_failovers(plan, place, required.durability);
-        measured.extend(column.iter().flat_map(|it| &it.judged).map(|it| (it.missed, it.within, it.why.clone())));
+        measured.extend(
+            column
+                .iter()
+                .flat_map(|it| &it.judged)
+                .map(|it| (it.missed, it.within, it.why.clone())),
+        );
         // A table of outages has the user's leader and clients, but only one rate.
         let is_too_slow = match column {
             Some(_) if !plan.rates.are_several() => first.measured.bottleneck().is_some(),
@@ -554,22 +561,41 @@ impl Results {
         } else if plan.objective.is_some() && is_too_slow {
             reasons.push((Missed::Latency, "it is not within the limit on latency".to_owned()));
         }
-        let limit =
-            plan.demands.staleness.filter(|_| column.is_none() && !safety.condition.forbids(Anomaly::StaleRead));
-        measured.extend(limit.map(|most| staleness(row, first, most)).map(|(within, why)| (Missed::Staleness, within, why)));
+        let limit = plan
+            .demands
+            .staleness
+            .filter(|_| column.is_none() && !safety.condition.forbids(Anomaly::StaleRead));
+        measured.extend(
+            limit
+                .map(|most| staleness(row, first, most))
+                .map(|(within, why)| (Missed::Staleness, within, why)),
+        );
         measured.sort_by_key(|(_, within, _)| Reverse(*within));
         let mut unknown = Vec::new();
-        for (missed, within, why) in measured.into_iter().filter(|(_, within, _)| *within != Within::Yes) {
-            unknown.extend((within == Within::Unknown && reasons.iter().all(|(it, _)| *it != missed)).then_some(missed));
+        for (missed, within, why) in
+            measured.into_iter().filter(|(_, within, _)| *within != Within::Yes)
+        {
+            unknown.extend(
+                (within == Within::Unknown && reasons.iter().all(|(it, _)| *it != missed))
+                    .then_some(missed),
+            );
             safety.is_durable &= (missed, within) != (Missed::Durability, Within::No);
             reasons.push((missed, why));
         }
         reasons.sort_by_key(|(missed, _)| *missed);
         reasons.dedup_by_key(|(missed, _)| *missed);
         let missed: Vec<Missed> = reasons.iter().map(|(missed, _)| *missed).collect();
-        let wait = column.and_then(Column::wait).filter(|_| first.measured.bottleneck().is_none()).or_else(|| {
-            first.measured.typical_wait(None, row.share_of_reads(), first.timeout, plan.is_simulated())
-        });
+        let wait = column
+            .and_then(Column::wait)
+            .filter(|_| first.measured.bottleneck().is_none())
+            .or_else(|| {
+                first.measured.typical_wait(
+                    None,
+                    row.share_of_reads(),
+                    first.timeout,
+                    plan.is_simulated(),
+                )
+            });
         let entry = Entry {
             is_ruled_out: row.is_stopped()
                 || missed

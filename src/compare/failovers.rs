@@ -38,14 +38,24 @@ impl Benchmark {
     }
 
     /// Returns false if it was stopped.
-    pub(super) fn time_failovers(&self, results: &mut Results, cancel: Cancel, tell: Tell<'_>) -> Result<bool, RunError> {
-        let cells: Vec<(usize, Failover)> = (0..self.rows.len()).flat_map(|row| self.failovers.iter().map(move |kind| (row, *kind))).collect();
+    pub(super) fn time_failovers(
+        &self,
+        results: &mut Results,
+        cancel: Cancel,
+        tell: Tell<'_>,
+    ) -> Result<bool, RunError> {
+        let cells: Vec<(usize, Failover)> = (0..self.rows.len())
+            .flat_map(|row| self.failovers.iter().map(move |kind| (row, *kind)))
+            .collect();
         let of = |&(row, kind): &(usize, Failover)| {
             let goes_on = !cancel.is_requested() && tell(Step::FailsOver { row, kind });
             if goes_on { self.failovers_of(&self.rows[row], kind, cancel) } else { Ok(None) }
         };
-        let all: Result<Vec<Option<Timed>>, RunError> =
-            if self.is_simulated() { cells.par_iter().map(of).collect() } else { cells.iter().map(of).collect() };
+        let all: Result<Vec<Option<Timed>>, RunError> = if self.is_simulated() {
+            cells.par_iter().map(of).collect()
+        } else {
+            cells.iter().map(of).collect()
+        };
         for (cell, timed) in cells.iter().zip(all?) {
             let Some((failovers, history)) = timed else { continue };
             results.failovers.insert(*cell, failovers);
@@ -57,14 +67,29 @@ impl Benchmark {
     }
 
     /// `None` if it was cancelled.
-    fn failovers_of(&self, row: &Row, kind: Failover, cancel: Cancel) -> Result<Option<Timed>, RunError> {
+    fn failovers_of(
+        &self,
+        row: &Row,
+        kind: Failover,
+        cancel: Cancel,
+    ) -> Result<Option<Timed>, RunError> {
         let ((timeout, rate), seed) = (self.load_of_failovers(row), self.seed);
         // Clients find the next leader wherever it is.
-        let row = &Row { clients_in: None, connections: Some(row.workload.config.n.into()), ..row.clone() };
-        let trial = Trial { row, scenario: Scenario::Healthy, rate, seed, victim: 0, is_awaited: true };
+        let row = &Row {
+            clients_in: None,
+            connections: Some(row.workload.config.n.into()),
+            ..row.clone()
+        };
+        let trial =
+            Trial { row, scenario: Scenario::Healthy, rate, seed, victim: 0, is_awaited: true };
         let (mut workload, load) = self.load(&trial);
-        let (n, waiting) = (u32::from(workload.config.n), (rate * timeout as f64 / SECOND as f64) as u32);
-        let most = if workload.client_program().is_some() { CONNECTIONS_MOST / 4 } else { CONNECTIONS_MOST };
+        let (n, waiting) =
+            (u32::from(workload.config.n), (rate * timeout as f64 / SECOND as f64) as u32);
+        let most = if workload.client_program().is_some() {
+            CONNECTIONS_MOST / 4
+        } else {
+            CONNECTIONS_MOST
+        };
         (workload.sim.timeout, workload.clients.count) = (timeout, n * (waiting / n + 4).min(most));
         // The run injects this fault itself, but the guarantee depends on it.
         workload.nemesis = vec![FaultSchedule {
@@ -78,8 +103,13 @@ impl Benchmark {
         }];
         workload.clients.final_reads = false;
         let repeats = Repeats { kind, count: self.failover_count, rate };
-        let time = |world: &mut dyn World| time_failovers(world, (&workload, &load), repeats, seed, &mut |_| !cancel.is_requested());
-        let (run, failovers) = self.backend.with_world(&workload, (seed, self.service), cancel, time)?;
+        let time = |world: &mut dyn World| {
+            time_failovers(world, (&workload, &load), repeats, seed, &mut |_| {
+                !cancel.is_requested()
+            })
+        };
+        let (run, failovers) =
+            self.backend.with_world(&workload, (seed, self.service), cancel, time)?;
         if run.stopped_at.is_some() {
             return Ok(None);
         }
@@ -93,7 +123,10 @@ impl Benchmark {
 
 impl Results {
     fn failovers_of(&self, row: usize) -> impl Iterator<Item = (Failover, &Failovers)> {
-        self.failovers.iter().filter(move |((own, _), _)| *own == row).map(|((_, kind), failovers)| (*kind, failovers))
+        self.failovers
+            .iter()
+            .filter(move |((own, _), _)| *own == row)
+            .map(|((_, kind), failovers)| (*kind, failovers))
     }
 
     /// The mean time without writes in the failovers of a row.
@@ -103,27 +136,57 @@ impl Results {
     }
 
     /// The requirements that the failovers of a row miss or leave open, each with a clause.
-    pub(super) fn judge_failovers(&self, plan: &Benchmark, row: usize, needs_durability: bool) -> Vec<(Missed, Within, String)> {
+    pub(super) fn judge_failovers(
+        &self,
+        plan: &Benchmark,
+        row: usize,
+        needs_durability: bool,
+    ) -> Vec<(Missed, Within, String)> {
         let mut all = Vec::new();
         for (kind, failovers) in self.failovers_of(row) {
             let when = format!("when {}", kind.in_words(failovers.has_leader));
             match failovers.lost.filter(|_| needs_durability) {
                 Some(count @ 1..) => {
-                    all.push((Missed::Durability, Within::No, format!("it lost {} {when}", counted(count, "acknowledged write"))));
+                    all.push((
+                        Missed::Durability,
+                        Within::No,
+                        format!("it lost {} {when}", counted(count, "acknowledged write")),
+                    ));
                 }
                 None if needs_durability && failovers.has_resumed => {
-                    all.push((Missed::Durability, Within::Unknown, format!("its writes could not be read back {when}")));
+                    all.push((
+                        Missed::Durability,
+                        Within::Unknown,
+                        format!("its writes could not be read back {when}"),
+                    ));
                 }
                 _ => {}
             }
             let longest = failovers.downtimes.iter().copied().max().unwrap_or(0);
             if !failovers.has_resumed {
-                let missed = if plan.demands.downtime.is_some() { Missed::Downtime } else { Missed::Failures };
+                let missed = if plan.demands.downtime.is_some() {
+                    Missed::Downtime
+                } else {
+                    Missed::Failures
+                };
                 let is_required = missed == Missed::Downtime || plan.requirements().failures > 0;
-                all.extend(is_required.then(|| (missed, Within::No, format!("no other node took writes within {} {when}", show_duration(failovers.waited)))));
+                all.extend(is_required.then(|| {
+                    (
+                        missed,
+                        Within::No,
+                        format!(
+                            "no other node took writes within {} {when}",
+                            show_duration(failovers.waited)
+                        ),
+                    )
+                }));
             } else if let Some(limit) = plan.demands.downtime {
                 if longest > limit {
-                    all.push((Missed::Downtime, Within::No, format!("writes stop for more than {} {when}", show_duration(limit))));
+                    all.push((
+                        Missed::Downtime,
+                        Within::No,
+                        format!("writes stop for more than {} {when}", show_duration(limit)),
+                    ));
                 } else if let Some(gap) = failovers.gap {
                     all.push((Missed::Downtime, Within::Unknown, format!("{gap} {when}")));
                 }

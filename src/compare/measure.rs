@@ -62,7 +62,8 @@ impl Times {
     fn longer_by(&self, time: Nanos) -> Self {
         let mut all = Self::default();
         for bucket in self.histogram().iter_recorded() {
-            all.histogram.record_many(bucket.value_iterated_to() + time, bucket.count_at_value() as u32);
+            all.histogram
+                .record_many(bucket.value_iterated_to() + time, bucket.count_at_value() as u32);
         }
         all.make_one_run();
         all
@@ -201,7 +202,8 @@ impl ClientStats {
 
     /// Whether the share of stale reads is within a limit.
     pub(crate) fn is_rarely_stale(&self, limit: f64) -> Within {
-        let none_yet = (self.writes.count() > 0 && self.reads.count() == 0).then(|| Estimate::share(0, 0));
+        let none_yet =
+            (self.writes.count() > 0 && self.reads.count() == 0).then(|| Estimate::share(0, 0));
         self.stale_reads().or(none_yet).map_or(Within::No, |share| Within::of(share, limit))
     }
 

@@ -84,7 +84,8 @@ impl Benchmark {
         Some(
             self.rows.iter().map(of_row).sum::<Option<u64>>()? * self.scenarios.len() as u64
                 + probes
-                + (u64::from(self.counts_losses) + self.failovers.len() as u64) * self.rows.len() as u64,
+                + (u64::from(self.counts_losses) + self.failovers.len() as u64)
+                    * self.rows.len() as u64,
         )
     }
 

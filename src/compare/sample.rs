@@ -147,10 +147,18 @@ impl Group {
 }
 
 /// Measures the clients of each zone, and checks nothing.
-pub(super) fn groups(zones: &[Zone], (workload, load): (&Workload, &Load), run: &Run, observed: &Observed) -> Vec<Group> {
+pub(super) fn groups(
+    zones: &[Zone],
+    (workload, load): (&Workload, &Load),
+    run: &Run,
+    observed: &Observed,
+) -> Vec<Group> {
     let served = &observed.served[load.arrivals.warm_up..];
     let (reads, ..) = staleness(workload, run, served, &observed.window);
-    zones.iter().map(|zone| Group::of(served, &reads, |node| zone.nodes.contains(node.into()))).collect()
+    zones
+        .iter()
+        .map(|zone| Group::of(served, &reads, |node| zone.nodes.contains(node.into())))
+        .collect()
 }
 
 impl Sample {

@@ -44,16 +44,23 @@ impl Objective {
         if seen.availability().is_none_or(|ok| ok.value < 1.0 - ERRORS_MOST) {
             return Within::No;
         }
-        let within = |times: &Times, share: f64, limit| match (times.quantile(self.quantile), limit) {
+        let within = |times: &Times, share: f64, limit| match (times.quantile(self.quantile), limit)
+        {
             (_, None) => Within::Yes,
             // No interval bounds a maximum, and the user has no operations of a kind that is so rare.
-            (time, Some(limit)) if !is_simulated || self.quantile >= 1.0 || share <= SHARE_LEAST => {
+            (time, Some(limit))
+                if !is_simulated || self.quantile >= 1.0 || share <= SHARE_LEAST =>
+            {
                 if time > Some(limit) { Within::No } else { Within::Yes }
             }
             (Some(_), Some(limit)) => Within::of(times.share_above(limit), 1.0 - self.quantile),
             (None, Some(_)) => Within::Unknown,
         };
-        within(&seen.reads, reads, self.latency.read).max(within(&seen.writes, 1.0 - reads, self.latency.write))
+        within(&seen.reads, reads, self.latency.read).max(within(
+            &seen.writes,
+            1.0 - reads,
+            self.latency.write,
+        ))
     }
 }
 

@@ -66,7 +66,10 @@ pub fn deployment_of_view(view: &View) -> Result<Deployment, String> {
     Ok(Deployment {
         system: system.to_owned(),
         product: view.title(),
-        topology: Topology { nodes: view.members.iter().map(member).collect(), ..Topology::default() },
+        topology: Topology {
+            nodes: view.members.iter().map(member).collect(),
+            ..Topology::default()
+        },
         datasets: view.datasets.iter().map(dataset).collect::<Result<_, String>>()?,
         dependencies: view.dependencies.iter().map(dataset).collect::<Result<_, String>>()?,
         knowledge,

@@ -58,7 +58,11 @@ pub(super) fn unknown_places(
         && roles.contains(&Role::Primary)
         && topology.primary().is_none()
     {
-        all.push(Unknown::new(format!("the leader is in {first}"), "use --leader-in", Otherwise::Leader));
+        all.push(Unknown::new(
+            format!("the leader is in {first}"),
+            "use --leader-in",
+            Otherwise::Leader,
+        ));
     }
     all.into_iter().map(|unknown| Unknown { blocks: Blocks::Requirements, ..unknown }).collect()
 }

@@ -112,11 +112,15 @@ impl Search<'_> {
                     proposal.shape.push(("controllers", "3".to_owned()));
                 }
                 Otherwise::Electors(_) => {
-                    "three separate nodes in different zones elect the leader".clone_into(&mut assumed);
+                    "three separate nodes in different zones elect the leader"
+                        .clone_into(&mut assumed);
                     proposal.shape.push(("controllers", "3".to_owned()));
                 }
                 Otherwise::Leader => {
-                    proposal.shape.push(("leader-in", deployment.topology.leader_places().first()?.0.clone()));
+                    proposal.shape.push((
+                        "leader-in",
+                        deployment.topology.leader_places().first()?.0.clone(),
+                    ));
                 }
                 _ => return None,
             }

@@ -76,7 +76,10 @@ pub fn simulated_workload_on(
         ),
         ("regions", has_regions && config.replicas.centres().len() < 2),
         ("racks", topology.zones(Domain::Rack).names.len() > 1),
-        ("roles", nodes.iter().any(|node| !matches!(node.roles[..], [Role::Voter | Role::Primary]))),
+        (
+            "roles",
+            nodes.iter().any(|node| !matches!(node.roles[..], [Role::Voter | Role::Primary])),
+        ),
         ("weights", nodes.iter().any(|node| node.weight != 1 || !node.group.is_empty())),
         ("which nodes are down", nodes.iter().any(|node| node.is_down)),
     ];

@@ -246,7 +246,8 @@ fn keep_durable_setting(file: &mut DocumentMut, path: &Path) {
 fn require_downtime(file: &mut DocumentMut) {
     let system = file.get_mut("system").and_then(Item::as_table_like_mut);
     if let Some(limit) = system.and_then(|system| system.remove("max_downtime"))
-        && let Some(required) = file.entry("require").or_insert(toml_edit::table()).as_table_like_mut()
+        && let Some(required) =
+            file.entry("require").or_insert(toml_edit::table()).as_table_like_mut()
     {
         required.entry("max_downtime").or_insert(limit);
     }

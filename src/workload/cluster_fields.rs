@@ -122,9 +122,13 @@ pub(super) fn read(
     {
         return Err(source.error(place, field, "does not apply to a cluster that already runs"));
     }
-    let has_regions = file.get::<toml::Value>("system.rf")?.is_some_and(|rf| text(&rf.value).contains('='));
+    let has_regions =
+        file.get::<toml::Value>("system.rf")?.is_some_and(|rf| text(&rf.value).contains('='));
     let applies = [
-        ("system.rf", setting(system, Setting::REPLICAS).is_some() || has_regions && existing.is_none()),
+        (
+            "system.rf",
+            setting(system, Setting::REPLICAS).is_some() || has_regions && existing.is_none(),
+        ),
         ("system.node", setting(system, Setting::NODE).is_some() || existing.is_none()),
     ];
     for (field, applies) in applies {
@@ -286,7 +290,10 @@ pub(super) fn read_nodes(
     let Some(Field { value, place }) = file.get::<Vec<String>>("system.node")? else {
         return Ok(());
     };
-    let (has_roles, can_hand_over) = (setting(real.system, Setting::NODE).is_some(), real.maintenance(Maintenance::Lead).is_some());
+    let (has_roles, can_hand_over) = (
+        setting(real.system, Setting::NODE).is_some(),
+        real.maintenance(Maintenance::Lead).is_some(),
+    );
     let (system, first_leads) = (real.system.facts().name, real.system.first_node_leads);
     let spec = real.spec_mut();
     if spec.nodes.is_empty() {
@@ -303,10 +310,17 @@ pub(super) fn read_nodes(
         node.set("role", role).map_err(wrong)?;
         let is_primary = node.roles == [Role::Primary];
         if is_primary && first_leads && name != names[0] {
-            return Err(wrong(format!("{system} begins with {} as its primary; expected that node, or a region in --leader-in", names[0])));
+            return Err(wrong(format!(
+                "{system} begins with {} as its primary; expected that node, or a region in --leader-in",
+                names[0]
+            )));
         }
         if !has_roles && !(is_primary && (can_hand_over || first_leads)) {
-            let problem = if is_primary { "Quorate cannot choose the leader of" } else { "only role=primary applies to" };
+            let problem = if is_primary {
+                "Quorate cannot choose the leader of"
+            } else {
+                "only role=primary applies to"
+            };
             return Err(wrong(format!("{problem} {system}")));
         }
     }

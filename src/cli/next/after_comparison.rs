@@ -32,7 +32,10 @@ pub(in crate::cli) fn more_rounds(line: &Retyped, rounds: u32) -> Option<Next> {
 
 /// For a choice that depends on where the nodes are that elect the leader.
 pub(in crate::cli) fn with_electors(line: &Retyped) -> Option<Next> {
-    Next::checked("Only use this if three separate nodes in different zones elect the leader", &line.with("controllers", 3))
+    Next::checked(
+        "Only use this if three separate nodes in different zones elect the leader",
+        &line.with("controllers", 3),
+    )
 }
 
 fn after_figures(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
@@ -40,7 +43,10 @@ fn after_figures(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
     let is_open = checked.exit_code() == 0 && compared.headline().exit_code() == 2;
     let columns = || compared.results.outages.values().filter(|_| is_open);
     if let Some(column) = columns().find(|column| column.lacks_leader()) {
-        return Next::checked("This compares the places of the leader", &line.with("leader-in", column.open_places.join(",")));
+        return Next::checked(
+            "This compares the places of the leader",
+            &line.with("leader-in", column.open_places.join(",")),
+        );
     }
     if columns().any(Column::lacks_electors) {
         return with_electors(line);

@@ -16,7 +16,9 @@ use quorate_run::answer::{self, Answer};
 use super::vocabulary::Retyped;
 
 pub(super) use self::after_campaign::after_campaign;
-pub(super) use self::after_comparison::{after_comparison, more_rounds, with_a_style, with_electors};
+pub(super) use self::after_comparison::{
+    after_comparison, more_rounds, with_a_style, with_electors,
+};
 pub(super) use self::after_explain::after_explain;
 pub(super) use self::after_run::{after_obstacle, after_pass, after_run};
 pub(super) use self::gate::for_requirements;

@@ -2,7 +2,9 @@
 
 use anyhow::{Error, Result, bail};
 use quorate_compare::recommend::{Candidate, Goal};
-use quorate_compare::{Backend, Benchmark, Demands, Length, Objective, Results, Row, Scenario, Step, Undecided};
+use quorate_compare::{
+    Backend, Benchmark, Demands, Length, Objective, Results, Row, Scenario, Step, Undecided,
+};
 use quorate_harness::generator::Mix;
 use quorate_harness::support::rng::Seed;
 use quorate_workload::guarantee::{Requirements, Wanted};
@@ -52,7 +54,8 @@ impl Simulation {
         let base = with_limits(File::standard(), matrix.as_ref());
         // At least one operation in a thousand is a read, and one a write.
         let read = ((goal.reads * 1000.0) as u32).clamp(1, 999);
-        let (latencies, mut rows) = (request.cluster.latencies.as_deref().zip(matrix.as_ref()), Vec::new());
+        let (latencies, mut rows) =
+            (request.cluster.latencies.as_deref().zip(matrix.as_ref()), Vec::new());
         for (place, candidate) in candidates.iter().enumerate() {
             let mut file = base.clone();
             file.like(&candidate.config)?;
@@ -63,16 +66,22 @@ impl Simulation {
             workload.clients.registers.mix = Mix { read, write: 1000 - read, cas: 0 };
             let zones = match latencies {
                 Some((path, matrix)) => apply(&mut workload, path, matrix)?,
-                None if workload.config.data_centres.len() > 1 => workload.config.data_centres.clone(),
+                None if workload.config.data_centres.len() > 1 => {
+                    workload.config.data_centres.clone()
+                }
                 None => Vec::new(),
             };
-            let row = Row { leader_in: candidate.leader.clone().map(|(place, _)| place), ..Row::new(workload, zones) };
+            let row = Row {
+                leader_in: candidate.leader.clone().map(|(place, _)| place),
+                ..Row::new(workload, zones)
+            };
             rows.push(match placed(place) {
                 Some(placed) => placed.add_to(row, latencies)?,
                 None => row,
             });
         }
-        if let (Some(zone), Some(Row { zones, site, .. })) = (&request.wanted.clients_in, rows.first())
+        if let (Some(zone), Some(Row { zones, site, .. })) =
+            (&request.wanted.clients_in, rows.first())
             && site.as_ref().is_none_or(|site| site.links.node_in(zone).is_none())
             && !zones.iter().any(|one| one.name == *zone)
         {

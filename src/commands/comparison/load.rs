@@ -92,7 +92,11 @@ impl Traffic {
 
     /// Gives the simulation of a recommendation this load. Its rows already have the share of reads.
     pub fn simulate(&self, plan: &mut Benchmark) -> Result<()> {
-        let load = LoadOptions { traffic: self.clone(), objective: plan.objective, ..LoadOptions::default() };
+        let load = LoadOptions {
+            traffic: self.clone(),
+            objective: plan.objective,
+            ..LoadOptions::default()
+        };
         load.set_up(plan)?;
         if plan.rates.are_several() {
             bail!("--rate has several rates; expected one, or `quorate compare`");

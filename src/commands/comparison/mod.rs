@@ -181,16 +181,22 @@ impl Comparison {
         }
         self.load.set_up(&mut plan)?;
         let is_long = plan.is_real() || plan.rates.are_several();
-        (plan.failovers, plan.failover_count) = (self.failovers_of(&plan)?, self.rounds.unwrap_or(FAILOVERS));
+        (plan.failovers, plan.failover_count) =
+            (self.failovers_of(&plan)?, self.rounds.unwrap_or(FAILOVERS));
         plan.scenarios = self.scenarios(&plan, is_long)?;
         for row in &mut plan.rows {
             row.note_omissions(&plan.scenarios);
         }
         let has_table = plan.has_outages() && plan.is_simulated() || !plan.failovers.is_empty();
-        let is_gated = self.baseline.is_some() || self.save.is_some() || plan.rows.iter().any(|row| row.build.is_some());
-        let usual = if has_table && !is_gated { ROUNDS_BESIDE_TABLE } else { ROUNDS[usize::from(is_long)] };
-        let has_only_failovers = !self.failovers.is_empty() && self.conditions.is_empty() && !is_gated;
-        (plan.rounds, plan.seed) = (self.rounds.filter(|_| !has_only_failovers).unwrap_or(usual), self.seed);
+        let is_gated = self.baseline.is_some()
+            || self.save.is_some()
+            || plan.rows.iter().any(|row| row.build.is_some());
+        let usual =
+            if has_table && !is_gated { ROUNDS_BESIDE_TABLE } else { ROUNDS[usize::from(is_long)] };
+        let has_only_failovers =
+            !self.failovers.is_empty() && self.conditions.is_empty() && !is_gated;
+        (plan.rounds, plan.seed) =
+            (self.rounds.filter(|_| !has_only_failovers).unwrap_or(usual), self.seed);
         plan.counts_losses = self.counts_losses(&plan)?;
         let predicts = plan.scenarios.contains(&Scenario::Healthy)
             && plan.rows.iter().any(|row| row.model.is_some());
@@ -236,20 +242,29 @@ impl Comparison {
     /// The failovers that were asked for, or else all that a limit on downtime applies to.
     pub(super) fn asked_failovers(&self) -> Vec<Failover> {
         let is_implied = self.failovers.is_empty() && self.request.wanted.max_downtime.is_some();
-        Failover::ALL.into_iter().filter(|kind| is_implied || self.failovers.contains(kind)).collect()
+        Failover::ALL
+            .into_iter()
+            .filter(|kind| is_implied || self.failovers.contains(kind))
+            .collect()
     }
 
     fn failovers_of(&self, plan: &Benchmark) -> Result<Vec<Failover>> {
         let all = self.asked_failovers();
         for Row { workload, .. } in plan.rows.iter().filter(|_| !all.is_empty()) {
             if workload.config.n < 2 {
-                bail!("a single node has no other to take over; expected more nodes for a failover");
+                bail!(
+                    "a single node has no other to take over; expected more nodes for a failover"
+                );
             }
             if ![Object::Register, Object::Log].contains(&workload.clients.registers.object) {
-                bail!("only registers and logs can be searched for a write; expected `quorate run` for the failovers of a queue");
+                bail!(
+                    "only registers and logs can be searched for a write; expected `quorate run` for the failovers of a queue"
+                );
             }
             if self.shard.is_some() {
-                bail!("--shard: each shard would fail the leader by itself; expected failovers without shards");
+                bail!(
+                    "--shard: each shard would fail the leader by itself; expected failovers without shards"
+                );
             }
         }
         Ok(all)
@@ -273,7 +288,8 @@ impl Comparison {
             && plan.scenarios.len() > 1
             && plan.rows.iter().all(Row::has_writes);
         let is_usual = is_usual
-            || plan.failovers.is_empty() && plan.rows.iter().all(Row::has_writes)
+            || plan.failovers.is_empty()
+                && plan.rows.iter().all(Row::has_writes)
                 && (self.files.len() > 1 || plan.rows.iter().any(has_settings));
         match plan.rows.iter().find_map(obstacle) {
             Some(why) if self.lost_writes => bail!("--lost-writes: {why}"),
@@ -318,11 +334,16 @@ impl Comparison {
             && plan.rows.iter().all(has_settings);
         let is_asked = |one: &Scenario| match self.conditions.as_slice() {
             // Other runs test what is required.
-            [] if !plan.failovers.is_empty() || plan.objective.is_some() => *one == Scenario::Healthy,
+            [] if !plan.failovers.is_empty() || plan.objective.is_some() => {
+                *one == Scenario::Healthy
+            }
             [] if slows_node => [Scenario::Healthy, Scenario::OneSlowNode].contains(one),
             [] => *one == Scenario::Healthy || has_links && !is_long && *one != Scenario::NodeDown,
             // The table of outages begins with it.
-            conditions => conditions.contains(one) || *one == Scenario::Healthy && plan.is_real() && plan.has_outages(),
+            conditions => {
+                conditions.contains(one)
+                    || *one == Scenario::Healthy && plan.is_real() && plan.has_outages()
+            }
         };
         Ok(Scenario::ALL.into_iter().filter(is_asked).collect())
     }

@@ -267,7 +267,8 @@ impl Comparison {
             (Scenario::NodeDown, &FaultKind::CRASH),
         ];
         let is_asked = |(one, kind): &(Scenario, &FaultKind)| {
-            self.conditions.contains(one) || self.asked_failovers().iter().any(|failover| failover.fault() == *kind)
+            self.conditions.contains(one)
+                || self.asked_failovers().iter().any(|failover| failover.fault() == *kind)
         };
         let faults: Vec<_> = kinds.into_iter().filter(is_asked).map(|(_, kind)| kind).collect();
         self.request.cluster.containers.set_up(
@@ -314,7 +315,8 @@ impl Comparison {
 
     /// Whether a real system gets faults, which it only does if they are asked for.
     pub fn has_faults(&self) -> bool {
-        self.conditions.iter().any(|one| *one != Scenario::Healthy) || !self.asked_failovers().is_empty()
+        self.conditions.iter().any(|one| *one != Scenario::Healthy)
+            || !self.asked_failovers().is_empty()
     }
 
     /// Fails if the cluster cannot run here, or cannot be brought into the conditions.
@@ -325,8 +327,12 @@ impl Comparison {
             return plain.real().map_or(Ok(()), |real| real.find().map(drop).map_err(Error::from));
         }
         self.load.rates(true)?;
-        let like = |kind| if kind == Failover::Killed { Scenario::NodeDown } else { Scenario::Partitioned };
-        for scenario in self.conditions.iter().copied().chain(self.asked_failovers().into_iter().map(like)) {
+        let like = |kind| {
+            if kind == Failover::Killed { Scenario::NodeDown } else { Scenario::Partitioned }
+        };
+        for scenario in
+            self.conditions.iter().copied().chain(self.asked_failovers().into_iter().map(like))
+        {
             let fault = match scenario {
                 Scenario::Healthy => continue,
                 Scenario::Partitioned => "partition",
@@ -348,16 +354,30 @@ impl Comparison {
     }
 
     /// Gives a row its column in the table of outages, if it needs one.
-    fn with_outages(&self, mut row: Row, latencies: Option<(&Path, &LatencyMatrix)>) -> Result<Row> {
+    fn with_outages(
+        &self,
+        mut row: Row,
+        latencies: Option<(&Path, &LatencyMatrix)>,
+    ) -> Result<Row> {
         let wanted = &self.request.wanted;
         // Nobody knows how far the zones of a running cluster are from each other, or may take one down.
-        let is_needed = |topology| needs_table(topology, wanted) && (!row.workload.target.is_existing() || wanted.has_limit() && wanted.has_requirement_of_theory());
+        let is_needed = |topology| {
+            needs_table(topology, wanted)
+                && (!row.workload.target.is_existing()
+                    || wanted.has_limit() && wanted.has_requirement_of_theory())
+        };
         let deployment = row.real_deployment().filter(|_| row.answer.is_some());
-        let Some(deployment) = deployment.as_ref().filter(|deployment| is_needed(&deployment.topology)) else { return Ok(row) };
+        let Some(deployment) =
+            deployment.as_ref().filter(|deployment| is_needed(&deployment.topology))
+        else {
+            return Ok(row);
+        };
         let question = Question { clients_in: self.load.clients_in.clone(), ..Question::default() };
         row = Placed::of(deployment.clone(), question)?.add_to(row, latencies)?;
         // The leader may be the only node that takes writes. The table adds the way there.
-        if row.site.as_ref().is_some_and(|site| site.has_leader()) && !row.workload.target.is_existing() {
+        if row.site.as_ref().is_some_and(|site| site.has_leader())
+            && !row.workload.target.is_existing()
+        {
             (row.clients_in, row.model) = (None, None);
         }
         Ok(row)
@@ -393,9 +413,11 @@ impl Comparison {
                 let mut file = maker.file.clone();
                 settings.set_up(&mut file)?;
                 let mut row = maker.row(file, [settings.read.clone(), settings.write.clone()])?;
-                if let (Some(label), Some(real), true) =
-                    (&mut row.label, row.workload.real(), databases.iter().any(|other| other.rf != database.rf))
-                {
+                if let (Some(label), Some(real), true) = (
+                    &mut row.label,
+                    row.workload.real(),
+                    databases.iter().any(|other| other.rf != database.rf),
+                ) {
                     label.extend(
                         real.spec().replicas.iter().map(|(_, count)| format!(" RF {count}")),
                     );
@@ -418,7 +440,8 @@ impl Comparison {
             label_server_settings(&mut made);
             for row in made {
                 let is_same = |other: &Row| {
-                    (&other.label, &other.leader_in) == (&row.label, &row.leader_in) && other.workload.config.n == row.workload.config.n
+                    (&other.label, &other.leader_in) == (&row.label, &row.leader_in)
+                        && other.workload.config.n == row.workload.config.n
                 };
                 if !rows.iter().any(is_same) {
                     rows.push(row);

@@ -333,9 +333,15 @@ fn measure(args: &Comparison, planned: Compared<'_>) -> Result<Results> {
                 progress.explain_wait(|| format!("preloading, {done} of {total} keys"));
             }
             Step::Waits { shard } => progress.explain_wait(|| format!("waiting for shard {shard}")),
-            Step::TimesOutage { row } => progress.describe(|| format!("outages of {}", planned.name(row))),
+            Step::TimesOutage { row } => {
+                progress.describe(|| format!("outages of {}", planned.name(row)))
+            }
             Step::CountsLosses { row } | Step::FailsOver { row, .. } => {
-                let what = if let Step::FailsOver { kind, .. } = step { kind.name() } else { "lost writes" };
+                let what = if let Step::FailsOver { kind, .. } = step {
+                    kind.name()
+                } else {
+                    "lost writes"
+                };
                 let done = runs.next().unwrap_or_default();
                 if let Some(total) = total {
                     progress.set(total.min(done));

@@ -184,7 +184,8 @@ impl Comparison {
         let question = self.question(&base)?;
         let latencies = self.request.cluster.latencies.as_deref().zip(measured);
         let row = |(mut workload, described): (Workload, Option<Described>)| {
-            let (deployment, leader_in) = described.map_or((None, None), |(deployment, place)| (Some(deployment), place));
+            let (deployment, leader_in) =
+                described.map_or((None, None), |(deployment, place)| (Some(deployment), place));
             if nodes.is_some() {
                 NodeModel::prepare(&mut workload);
             }
@@ -269,7 +270,10 @@ impl Comparison {
                     let workload = Workload { name, ..resolve(file, self.load.overrides())? };
                     // The table of outages has what the model of one key leaves out.
                     let has_table = needs_table(&deployment.topology, &self.request.wanted);
-                    let left_out = simulated_workload(&deployment).map_err(Error::msg)?.1.filter(|_| has_table);
+                    let left_out = simulated_workload(&deployment)
+                        .map_err(Error::msg)?
+                        .1
+                        .filter(|_| has_table);
                     for note in new {
                         if !notes.contains(&note) && Some(&note) != left_out.as_ref() {
                             notes.push(note);
@@ -278,7 +282,10 @@ impl Comparison {
                     Ok((workload, (deployment, self.varied_leader(settings))))
                 })?;
                 for model in models {
-                    if all.iter().all(|(other, (_, leader))| *other != model.0 || *leader != model.1.1) {
+                    if all
+                        .iter()
+                        .all(|(other, (_, leader))| *other != model.0 || *leader != model.1.1)
+                    {
                         all.push(model);
                     }
                 }

@@ -11,7 +11,8 @@ use quorate_explain::{
 };
 use quorate_harness::support::warnings;
 use quorate_output::report::{
-    self, Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements, steps_facts,
+    self, Drawn, Explained, Required, guarantee_json, guarantee_text, measured_requirements,
+    steps_facts,
 };
 use quorate_run::answer::{Answer, Facts, Rank};
 use quorate_run::judge::{Headline, gate};
@@ -206,7 +207,12 @@ impl Explain {
         if outages.is_interrupted {
             let headline = Headline::inconclusive("stopped before the simulation was complete");
             let json = serde_json::json!({ "headline": headline });
-            return Ok(Reply::new(&deployment.system, Answer::new(headline, Facts::default()), json).into());
+            return Ok(Reply::new(
+                &deployment.system,
+                Answer::new(headline, Facts::default()),
+                json,
+            )
+            .into());
         }
         if let Some(unmet) = &mut answers.unmet {
             outages.unmet.drain(..).for_each(|(group, one)| unmet[group].push(one));
@@ -266,7 +272,10 @@ impl Explain {
             answer.facts.warn(&warnings::so_far());
             if self.has_page || self.html.is_some() {
                 let topology = &explained.deployment.topology;
-                answer.facts.add(Rank::Background, report::review(topology, outages.links.as_ref(), &self.command));
+                answer.facts.add(
+                    Rank::Background,
+                    report::review(topology, outages.links.as_ref(), &self.command),
+                );
             }
             answer
         };
@@ -287,7 +296,12 @@ impl Explain {
         }
         if circumstances.svg.is_some() || self.html.is_some() {
             after_verdict("drawing", || {
-                self.draw(explained, &answer, search.question, circumstances.svg)
+                self.draw(
+                    explained,
+                    &answer_of(self.is_detailed || !outages.facts.is_empty()),
+                    search.question,
+                    circumstances.svg,
+                )
             });
         }
         let mut json = if circumstances.has_json_of_model { model } else { explained.json(model) };

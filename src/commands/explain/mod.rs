@@ -319,7 +319,9 @@ fn of_model(
         centre.is_some_and(|centre| own.all(|own| own.region != centre.name))
     };
     let has_own_names = !workload.node_names.iter().enumerate().any(is_elsewhere);
-    if let Some(figures) = figures.filter(|figures| !figures.is_empty() && (is_asked || has_own_names)) {
+    if let Some(figures) =
+        figures.filter(|figures| !figures.is_empty() && (is_asked || has_own_names))
+    {
         let rank = Rank::Decides.only_if(is_asked);
         facts.heading(rank, "The quorums that simulate one key:");
         facts.append_at_most(rank, figures);

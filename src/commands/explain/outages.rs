@@ -41,19 +41,47 @@ fn dataset_of(deployment: &Deployment, group: &Group) -> Option<Dataset> {
 impl Explain {
     /// Whether it is asked how fast the cluster is.
     pub(super) fn is_timed(&self) -> bool {
-        self.request.wanted.has_limit() || self.request.cluster.latencies.is_some() || self.traffic != Traffic::default()
+        self.request.wanted.has_limit()
+            || self.request.cluster.latencies.is_some()
+            || self.traffic != Traffic::default()
     }
 
     /// Empty unless something is timed, a zone must be survived, or the answer is for a design review.
-    pub(super) fn outages(&self, deployment: &Deployment, review: &Review, question: &Question, reads: f64) -> Result<Outages> {
+    pub(super) fn outages(
+        &self,
+        deployment: &Deployment,
+        review: &Review,
+        question: &Question,
+        reads: f64,
+    ) -> Result<Outages> {
         let wanted = &self.request.wanted;
-        let is_asked = wanted.lose_rack || wanted.lose_data_centre || self.has_page || self.html.is_some();
-        let is_shown = is_asked && deployment.topology.has_zones() && self.change.is_empty() && !question.has_runbook();
+        let is_asked =
+            wanted.lose_rack || wanted.lose_data_centre || self.has_page || self.html.is_some();
+        let is_shown = is_asked
+            && deployment.topology.has_zones()
+            && self.change.is_empty()
+            && !question.has_runbook();
         let (mut places, mut candidates, mut placed) = (Vec::new(), Vec::new(), Vec::new());
-        for (place, group) in review.groups.iter().enumerate().filter(|(_, group)| !group.is_only_needed && (is_shown || self.is_timed())) {
-            let Some((candidate, dataset)) = Candidate::of(&group.answer, Vec::new()).zip(dataset_of(deployment, group)) else { continue };
-            let (deployment, config, question) = (deployment.clone(), candidate.config.clone(), question.clone());
-            placed.push(Placed { deployment, dataset, config, question, is_timed: self.is_timed() });
+        for (place, group) in review
+            .groups
+            .iter()
+            .enumerate()
+            .filter(|(_, group)| !group.is_only_needed && (is_shown || self.is_timed()))
+        {
+            let Some((candidate, dataset)) =
+                Candidate::of(&group.answer, Vec::new()).zip(dataset_of(deployment, group))
+            else {
+                continue;
+            };
+            let (deployment, config, question) =
+                (deployment.clone(), candidate.config.clone(), question.clone());
+            placed.push(Placed {
+                deployment,
+                dataset,
+                config,
+                question,
+                is_timed: self.is_timed(),
+            });
             places.push(place);
             candidates.push(candidate);
         }
@@ -61,7 +89,11 @@ impl Explain {
             return Ok(Outages::default());
         }
         let goal = &goal(wanted, self.theory()?, reads)?;
-        let mut plan = self.simulation.plan(&self.request, (&candidates, &|row| Some(placed[row].clone())), goal)?;
+        let mut plan = self.simulation.plan(
+            &self.request,
+            (&candidates, &|row| Some(placed[row].clone())),
+            goal,
+        )?;
         self.traffic.simulate(&mut plan)?;
         plan.scenarios.clear();
         let results = &self.simulation.run(&plan, "simulating", &|_| Vec::new())?;
@@ -78,18 +110,34 @@ impl Explain {
         }
         all.facts.append(table.facts(None));
         // An unknown that decides is named with the verdict.
-        all.facts.append_at_most(Rank::Weakens.only_if(self.is_timed() || !self.has_requirement()), table.assumptions());
+        all.facts.append_at_most(
+            Rank::Weakens.only_if(self.is_timed() || !self.has_requirement()),
+            table.assumptions(),
+        );
         all.json = Some(table.json());
         // The gate is inconclusive for settings that the simulator cannot time.
-        for (row, column) in results.outages.iter().filter(|(row, _)| candidates[**row].untimed().is_none()) {
-            for (missed, requirement) in [(Missed::Latency, Requirement::Latency), (Missed::Staleness, Requirement::Staleness)] {
+        for (row, column) in
+            results.outages.iter().filter(|(row, _)| candidates[**row].untimed().is_none())
+        {
+            for (missed, requirement) in [
+                (Missed::Latency, Requirement::Latency),
+                (Missed::Staleness, Requirement::Staleness),
+            ] {
                 let Some(judged) = column.judged(missed) else { continue };
                 match judged.within {
-                    Within::No => all.unmet.push((places[*row], Unmet::new(requirement, format!("in the simulation, {}", judged.why)))),
+                    Within::No => all.unmet.push((
+                        places[*row],
+                        Unmet::new(requirement, format!("in the simulation, {}", judged.why)),
+                    )),
                     Within::Unknown => {
-                        all.unknowns.push(Unknown::opaque(format!("the limit on {} is met: {}", missed.name(), judged.why), judged.remedy));
+                        all.unknowns.push(Unknown::opaque(
+                            format!("the limit on {} is met: {}", missed.name(), judged.why),
+                            judged.remedy,
+                        ));
                     }
-                    Within::Yes if column.cells[1..].iter().any(|cell| cell.is_named) => all.facts.entry(Rank::Decides, "worst", &sentence(&judged.why)),
+                    Within::Yes if column.cells[1..].iter().any(|cell| cell.is_named) => {
+                        all.facts.entry(Rank::Decides, "worst", &sentence(&judged.why))
+                    }
                     Within::Yes => {}
                 }
             }

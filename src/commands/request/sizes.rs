@@ -150,11 +150,16 @@ pub fn model(options: &Options, file: &mut File) -> Result<(Deployment, Vec<Stri
 
 /// Lets the node of a model lead that stands for the primary, if the user has named one.
 fn place_leader(topology: &Topology, file: &mut File) -> Result<()> {
-    let primary = topology.primary().filter(|node| topology.nodes[*node].origins.role == Origin::Given);
-    let Some((primary, Ok(model))) = primary.map(|node| (node, file.resolve())) else { return Ok(()) };
+    let primary =
+        topology.primary().filter(|node| topology.nodes[*node].origins.role == Origin::Given);
+    let Some((primary, Ok(model))) = primary.map(|node| (node, file.resolve())) else {
+        return Ok(());
+    };
     let (config, region) = (&model.config, &topology.nodes[primary].region);
     let centre = config.data_centres.iter().find(|centre| centre.name == *region);
-    let node = centre.and_then(|centre| centre.nodes.iter().next()).unwrap_or(primary % usize::from(config.n));
+    let node = centre
+        .and_then(|centre| centre.nodes.iter().next())
+        .unwrap_or(primary % usize::from(config.n));
     if config.has_leader() && model.script.is_none() {
         file.set_of_cluster("leader", &model.node_names[node])?;
     }

@@ -31,7 +31,10 @@ impl Site {
     /// One node for each kind of place that these are in.
     fn one_of_each_place(&self, mut nodes: Vec<usize>) -> Vec<usize> {
         let mut seen = BTreeSet::new();
-        nodes.retain(|node| self.topology().nodes[*node].may_lead() && seen.insert((self.place_of(*node), self.links.place(*node))));
+        nodes.retain(|node| {
+            self.topology().nodes[*node].may_lead()
+                && seen.insert((self.place_of(*node), self.links.place(*node)))
+        });
         nodes
     }
 
@@ -42,7 +45,13 @@ impl Site {
 }
 
 /// The column of a row without its figures, and the scenes that these need.
-pub(super) fn survey(plan: &Benchmark, row: &Row, site: &Site, required: &Requirements, rate: f64) -> Result<(Column, Vec<Scene>), String> {
+pub(super) fn survey(
+    plan: &Benchmark,
+    row: &Row,
+    site: &Site,
+    required: &Requirements,
+    rate: f64,
+) -> Result<(Column, Vec<Scene>), String> {
     let (topology, choice) = (site.topology(), &site.config.choice()?);
     let guarantee = guarantee_for(&site.deployment, choice, &site.question)?;
     let is_real = row.workload.is_real();
@@ -56,8 +65,11 @@ pub(super) fn survey(plan: &Benchmark, row: &Row, site: &Site, required: &Requir
     };
     let is_open = leaders.len() > 1;
     // Real nodes elect whom they like.
-    let firsts: Vec<Option<usize>> =
-        if leaders.is_empty() || is_real { vec![topology.primary()] } else { leaders.iter().copied().map(Some).collect() };
+    let firsts: Vec<Option<usize>> = if leaders.is_empty() || is_real {
+        vec![topology.primary()]
+    } else {
+        leaders.iter().copied().map(Some).collect()
+    };
     let cell = |outage: Outage| Cell {
         is_required: outage.is_among(required.failures.into(), &required.zones),
         is_named: plan.demands.names(&outage),
@@ -65,25 +77,36 @@ pub(super) fn survey(plan: &Benchmark, row: &Row, site: &Site, required: &Requir
         cases: Vec::new(),
         outage,
     };
-    let mut cells: Vec<Cell> = Outage::all(topology, required.failures.into(), firsts[0].is_some()).into_iter().map(cell).collect();
+    let mut cells: Vec<Cell> = Outage::all(topology, required.failures.into(), firsts[0].is_some())
+        .into_iter()
+        .map(cell)
+        .collect();
     let failover_loses = guarantee.keeps_acknowledged == Some(false);
     let mut survey = Survey { plan, row, site, choice, failover_loses, scenes: Vec::new() };
     for first in firsts {
         let mut deployment = site.deployment.clone();
         first.into_iter().for_each(|node| deployment.topology.lead_by(node));
         let place = first.filter(|_| is_open).map(name);
-        with_layout(&deployment, &site.dataset, choice, |layout| survey.add(layout, place.as_ref(), &mut cells))?;
+        with_layout(&deployment, &site.dataset, choice, |layout| {
+            survey.add(layout, place.as_ref(), &mut cells)
+        })?;
     }
     cells.retain(|cell| !cell.cases.is_empty());
     let mut open_places: Vec<String> = leaders.into_iter().filter(|_| is_open).map(name).collect();
     open_places.dedup();
-    let is_fresh = |condition: quorate_harness::promise::Condition| condition.forbids(Anomaly::StaleRead);
-    let is_local = is_fresh(guarantee.promise.condition) && !is_real && !is_fresh(row.workload.promise().condition);
+    let is_fresh =
+        |condition: quorate_harness::promise::Condition| condition.forbids(Anomaly::StaleRead);
+    let is_local = is_fresh(guarantee.promise.condition)
+        && !is_real
+        && !is_fresh(row.workload.promise().condition);
     let column = Column {
         cells,
         condition: guarantee.promise.condition,
         is_fresh_within_regions: is_local && clients_in(&site.deployment, &site.question).is_some()
-            || guarantee.within.iter().any(|one| is_fresh(one.condition) && !is_fresh(guarantee.promise.condition)),
+            || guarantee
+                .within
+                .iter()
+                .any(|one| is_fresh(one.condition) && !is_fresh(guarantee.promise.condition)),
         unplaced_electors: guarantee.unplaced_electors,
         open_places,
         rate,
@@ -114,19 +137,38 @@ impl Survey<'_> {
             lost.nodes.iter().for_each(|node| is_down[*node] = true);
             let remains = Remains { site, row: self.row, set: &set, is_down: &is_down };
             let cases = self.cases(remains, layout, (&cells[place], lost), effect);
-            cells[place].cases.extend(cases.into_iter().map(|case| Case { first_leader: first_leader.cloned(), ..case }));
+            cells[place].cases.extend(
+                cases.into_iter().map(|case| Case { first_leader: first_leader.cloned(), ..case }),
+            );
         }
     }
 
     /// One for each place that may have the leader afterwards.
-    fn cases(&mut self, remains: Remains<'_>, layout: Layout<'_>, (cell, lost): (&Cell, &Lost), mut effect: Effect) -> Vec<Case> {
+    fn cases(
+        &mut self,
+        remains: Remains<'_>,
+        layout: Layout<'_>,
+        (cell, lost): (&Cell, &Lost),
+        mut effect: Effect,
+    ) -> Vec<Case> {
         let site = self.site;
         let first = layout.topology.primary().and_then(|primary| remains.leader_like(primary));
-        effect.loses_data |= self.failover_loses && first.is_some_and(|node| lost.nodes.contains(&node));
+        effect.loses_data |=
+            self.failover_loses && first.is_some_and(|node| lost.nodes.contains(&node));
         let (homes, seen_from) = self.homes(remains, lost);
-        let case = Case { lost: lost.name.clone(), first_leader: None, leader: None, seen_from, effect, figures: None, visits: Vec::new() };
+        let case = Case {
+            lost: lost.name.clone(),
+            first_leader: None,
+            leader: None,
+            has_new_leader: false,
+            seen_from,
+            effect,
+            figures: None,
+            visits: Vec::new(),
+        };
         let is_modelled = self.row.workload.is_real() || self.choice.untimed(false).is_none();
-        if !(effect.service.is_whole() && site.is_timed && is_modelled) || remains.live().is_empty() {
+        if !(effect.service.is_whole() && site.is_timed && is_modelled) || remains.live().is_empty()
+        {
             return vec![case];
         }
         if !self.plan.is_simulated() {
@@ -145,21 +187,29 @@ impl Survey<'_> {
             return vec![Case { visits, ..case }];
         }
         let leaders = match first.filter(|node| !remains.is_down[*node]) {
-            _ if !has_leader => return vec![Case { visits: self.visits(remains.as_it_is(), &homes, None), ..case }],
+            _ if !has_leader => {
+                return vec![Case { visits: self.visits(remains.as_it_is(), &homes, None), ..case }];
+            }
             Some(leader) => vec![leader],
             None => site.one_of_each_place(remains.live()),
         };
         if leaders.is_empty() {
             return vec![case];
         }
-        let avoids_leader = (behaviour.reads_avoid_leader)(self.choice) && self.row.workload.config.reads_locally();
+        let avoids_leader =
+            (behaviour.reads_avoid_leader)(self.choice) && self.row.workload.config.reads_locally();
         let led_by = |leader: usize| {
-            let is_beside = |node: &usize| *node != leader && site.links.zone(*node) == site.links.zone(leader);
+            let is_beside =
+                |node: &usize| *node != leader && site.links.zone(*node) == site.links.zone(leader);
             let live = remains.live();
             let is_alone = live.len() > 1 && !live.iter().any(is_beside);
-            let visits = self.visits(remains.led_by(leader, layout, false), &homes, (avoids_leader && is_alone).then_some(leader));
+            let visits = self.visits(
+                remains.led_by(leader, layout, false),
+                &homes,
+                (avoids_leader && is_alone).then_some(leader),
+            );
             let place = Some(site.place_of(leader).to_owned()).filter(|place| !place.is_empty());
-            Case { leader: place, visits, ..case.clone() }
+            Case { leader: place, has_new_leader: Some(leader) != first, visits, ..case.clone() }
         };
         leaders.into_iter().map(led_by).collect()
     }
@@ -171,7 +221,8 @@ impl Survey<'_> {
             let region = &topology.nodes[node].region;
             lost.region.as_ref() == Some(region) || topology.lost_regions.contains(region)
         };
-        let named = clients_in(&site.deployment, &site.question).and_then(|zone| site.links.node_in(zone));
+        let named =
+            clients_in(&site.deployment, &site.question).and_then(|zone| site.links.node_in(zone));
         match named {
             Some(home) if is_lost(home) => {
                 let refuge = site.nearest(home, &remains.live());
@@ -181,17 +232,28 @@ impl Survey<'_> {
             None => {
                 let (mut all, mut seen) = (remains.set.replicas.clone(), BTreeSet::new());
                 all.sort_unstable();
-                all.retain(|node| !is_lost(*node) && topology.nodes[*node].has_data() && seen.insert(site.links.zone(*node)));
+                all.retain(|node| {
+                    !is_lost(*node)
+                        && topology.nodes[*node].has_data()
+                        && seen.insert(site.links.zone(*node))
+                });
                 (all, None)
             }
         }
     }
 
     /// Real nodes take minutes to start, so only outages that the user has named get a cluster of their own.
-    fn on_real_nodes(&mut self, remains: Remains<'_>, cell: &Cell, homes: &[usize]) -> Option<Source> {
+    fn on_real_nodes(
+        &mut self,
+        remains: Remains<'_>,
+        cell: &Cell,
+        homes: &[usize],
+    ) -> Option<Source> {
         let is_existing = self.row.workload.target.is_existing();
         match cell.outage {
-            Outage::Nothing if !remains.is_down.contains(&true) => Some(Source::Point(Scenario::Healthy)),
+            Outage::Nothing if !remains.is_down.contains(&true) => {
+                Some(Source::Point(Scenario::Healthy))
+            }
             Outage::Node { .. } if is_existing => Some(Source::Point(Scenario::NodeDown)),
             _ if is_existing || !cell.is_named => None,
             // Only a run shows which nodes take writes.
@@ -201,12 +263,21 @@ impl Survey<'_> {
     }
 
     /// Leaves a scene the zones that these clients use, which are the nearest ones.
-    fn visits(&mut self, mut scene: Scene, homes: &[usize], reads_not_at: Option<usize>) -> Vec<Visit> {
+    fn visits(
+        &mut self,
+        mut scene: Scene,
+        homes: &[usize],
+        reads_not_at: Option<usize>,
+    ) -> Vec<Visit> {
         let site = self.site;
-        let all: Vec<usize> = scene.zones.iter().filter_map(|zone| site.links.node_in(&zone.name)).collect();
+        let all: Vec<usize> =
+            scene.zones.iter().filter_map(|zone| site.links.node_in(&zone.name)).collect();
         let mut others = all.clone();
-        others.retain(|node| reads_not_at.is_none_or(|leader| site.links.zone(leader) != site.links.zone(*node)));
-        let used = homes.iter().flat_map(|home| [site.nearest(*home, &all), site.nearest(*home, &others)]);
+        others.retain(|node| {
+            reads_not_at.is_none_or(|leader| site.links.zone(leader) != site.links.zone(*node))
+        });
+        let used =
+            homes.iter().flat_map(|home| [site.nearest(*home, &all), site.nearest(*home, &others)]);
         let used: BTreeSet<&str> = used.flatten().map(|node| site.links.zone(node)).collect();
         scene.zones.retain(|zone| used.contains(&*zone.name));
         let source = self.remember(scene);

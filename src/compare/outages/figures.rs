@@ -50,9 +50,15 @@ impl Visit {
     fn seen(self, site: &Site, served: Served<'_>) -> Option<ClientStats> {
         let all = served(self.source);
         let nearest = |of: Of, avoided: Option<usize>| {
-            let allowed = all.iter().filter(|(zone, _)| avoided.is_none_or(|node| site.links.zone(node) != *zone));
-            let hop = |zone: &str| site.links.node_in(zone).map_or(0, |node| site.links.round_trip(self.home, node));
-            allowed.map(|(zone, seen)| (*seen, hop(zone))).min_by_key(|(seen, hop)| (of(seen).count() == 0, *hop))
+            let allowed = all
+                .iter()
+                .filter(|(zone, _)| avoided.is_none_or(|node| site.links.zone(node) != *zone));
+            let hop = |zone: &str| {
+                site.links.node_in(zone).map_or(0, |node| site.links.round_trip(self.home, node))
+            };
+            allowed
+                .map(|(zone, seen)| (*seen, hop(zone)))
+                .min_by_key(|(seen, hop)| (of(seen).count() == 0, *hop))
         };
         Some(ClientStats::from_afar(nearest(READS, self.reads_not_at)?, nearest(WRITES, None)?))
     }
@@ -60,15 +66,24 @@ impl Visit {
 
 impl Figures {
     /// `None` if it was not timed. `most_stale` is the limit, unless a guarantee rules out stale reads.
-    pub(super) fn of(case: &Case, plan: &Benchmark, (row, site): (&Row, &Site), most_stale: Option<f64>, served: Served<'_>) -> Option<Self> {
-        let zones: Vec<ClientStats> = case.visits.iter().map(|visit| visit.seen(site, served)).collect::<Option<_>>()?;
+    pub(super) fn of(
+        case: &Case,
+        plan: &Benchmark,
+        (row, site): (&Row, &Site),
+        most_stale: Option<f64>,
+        served: Served<'_>,
+    ) -> Option<Self> {
+        let zones: Vec<ClientStats> =
+            case.visits.iter().map(|visit| visit.seen(site, served)).collect::<Option<_>>()?;
         let measured = Measurements::of_clients(zones);
         let (all, reads) = (&measured.all, row.share_of_reads());
         let at = |seen: &ClientStats, share| [READS, WRITES].map(|of| of(seen).quantile(share));
         let medians = case.visits.iter().zip(&measured.zones);
         Some(Self {
             failed: 1.0 - all.availability()?.value,
-            medians: medians.map(|(visit, seen)| (site.links.zone(visit.home).to_owned(), at(seen, 0.5))).collect(),
+            medians: medians
+                .map(|(visit, seen)| (site.links.zone(visit.home).to_owned(), at(seen, 0.5)))
+                .collect(),
             tails: at(all, plan.objective.map_or(0.99, |limit| limit.quantile)),
             counts: [all.reads.count(), all.writes.count()],
             stale: all.stale_reads(),

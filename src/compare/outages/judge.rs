@@ -22,7 +22,8 @@ pub struct Judged {
 
 const MORE_ROUNDS: &str = "raise --ops, or choose a limit that is further away";
 const PLACE_LEADER: &str = "use --leader-in";
-const PLACE_ELECTORS: &str = "use --controllers with their number in each region, or with 3 for one in each zone";
+const PLACE_ELECTORS: &str =
+    "use --controllers with their number in each region, or with 3 for one in each zone";
 
 /// What one case shows about a limit: whether it is kept, by how much, and that as a clause.
 type Shown = (Within, f64, String);
@@ -36,7 +37,9 @@ impl Case {
             _ => Some(format!("without {}", self.lost)),
         };
         let moved = self.seen_from.as_ref().map(|region| format!("seen from {region}"));
-        let leader = self.leader.as_ref().map(|place| format!("with the leader in {place}"));
+        let leader = self.leader.as_ref().map(|place| {
+            format!("with the {}leader in {place}", if self.has_new_leader { "next " } else { "" })
+        });
         [lost, moved, leader].into_iter().flatten().map(|part| part + ", ").collect()
     }
 
@@ -45,35 +48,56 @@ impl Case {
         let service = self.effect.service;
         match operations(reads && !service.reads, writes && !service.writes) {
             Some(stopped) => Some((Within::No, f64::INFINITY, format!("{stopped} stop"))),
-            None => service.is_whole().then(|| (Within::Unknown, 0.0, format!("its {} is not known", missed.name()))),
+            None => service
+                .is_whole()
+                .then(|| (Within::Unknown, 0.0, format!("its {} is not known", missed.name()))),
         }
     }
 
     fn latency(&self, limit: Objective) -> Option<Shown> {
         let limits = [limit.latency.read, limit.latency.write];
-        let Some(Figures { tails, counts: [reads, writes], failed, is_fast: Some(within), .. }) = self.figures else {
+        let Some(Figures { tails, counts: [reads, writes], failed, is_fast: Some(within), .. }) =
+            self.figures
+        else {
             return self.untimed(limits.map(|limit| limit.is_some()), Missed::Latency);
         };
-        let shares = tails.into_iter().zip(limits).filter_map(|(time, limit)| Some(time? as f64 / limit?.max(1) as f64));
+        let shares = tails
+            .into_iter()
+            .zip(limits)
+            .filter_map(|(time, limit)| Some(time? as f64 / limit?.max(1) as f64));
         let share = shares.fold(0.0, f64::max);
-        let [read, write] = tails.map(|time| time.map_or("-".to_owned(), |time| millis(time as f64, 2)));
+        let [read, write] =
+            tails.map(|time| time.map_or("-".to_owned(), |time| millis(time as f64, 2)));
         let why = match within {
-            Within::Unknown => format!("{reads} reads and {writes} writes are too few to tell its latency from the limit"),
-            Within::No if share <= 1.0 => format!("{} of operations fail", percent_in_table(failed)),
+            Within::Unknown => format!(
+                "{reads} reads and {writes} writes are too few to tell its latency from the limit"
+            ),
+            Within::No if share <= 1.0 => {
+                format!("{} of operations fail", percent_in_table(failed))
+            }
             _ => format!("reads take {read} ms, writes {write} ms"),
         };
         Some((within, share, why))
     }
 
     fn staleness(&self) -> Option<Shown> {
-        let Some(Figures { stale, counts: [reads, _], is_fresh: Some(within), .. }) = self.figures else {
+        let Some(Figures { stale, counts: [reads, _], is_fresh: Some(within), .. }) = self.figures
+        else {
             return self.untimed([false; 2], Missed::Staleness);
         };
         let Some(Estimate { value, high, .. }) = stale else {
-            return Some((within, 0.0, "its stale reads are only known from a load with reads and writes".to_owned()));
+            return Some((
+                within,
+                0.0,
+                "its stale reads are only known from a load with reads and writes".to_owned(),
+            ));
         };
         let why = match within {
-            Within::Unknown => format!("{} of {reads} reads were stale, so up to {} may be", percent_in_table(value), percent_in_table(high)),
+            Within::Unknown => format!(
+                "{} of {reads} reads were stale, so up to {} may be",
+                percent_in_table(value),
+                percent_in_table(high)
+            ),
             Within::No if value == 0.0 => "stale reads are not ruled out".to_owned(),
             _ => format!("{} of reads are stale", percent_in_table(value)),
         };
@@ -83,27 +107,49 @@ impl Case {
 
 impl Column {
     fn cases(&self, counts: fn(&Cell) -> bool) -> impl Iterator<Item = (&Cell, &Case)> {
-        self.cells.iter().filter(move |cell| counts(cell)).flat_map(|cell| cell.cases.iter().map(move |case| (cell, case)))
+        self.cells
+            .iter()
+            .filter(move |cell| counts(cell))
+            .flat_map(|cell| cell.cases.iter().map(move |case| (cell, case)))
     }
 
     /// Whether a case is fine with the leader in some place, and another is not with the leader elsewhere.
-    fn depends_on_leader(&self, counts: fn(&Cell) -> bool, is_bad: &dyn Fn(&Cell, &Case) -> bool) -> bool {
-        let fails = |place: &String| self.cases(counts).any(|(cell, case)| case.first_leader.as_ref() == Some(place) && is_bad(cell, case));
+    fn depends_on_leader(
+        &self,
+        counts: fn(&Cell) -> bool,
+        is_bad: &dyn Fn(&Cell, &Case) -> bool,
+    ) -> bool {
+        let fails = |place: &String| {
+            self.cases(counts)
+                .any(|(cell, case)| case.first_leader.as_ref() == Some(place) && is_bad(cell, case))
+        };
         self.open_places.iter().any(fails) && !self.open_places.iter().all(fails)
     }
 
     fn limit(&self, missed: Missed, show: &dyn Fn(&Case) -> Option<Shown>) -> Option<Judged> {
-        let all = self.cases(|cell| cell.is_named).filter_map(|(cell, case)| Some((show(case)?, cell, case)));
+        let all = self
+            .cases(|cell| cell.is_named)
+            .filter_map(|(cell, case)| Some((show(case)?, cell, case)));
         // Of equal ones, the first has the smallest outage.
-        let is_worse = |one: &Shown, other: &Shown| one.0 > other.0 || one.0 == other.0 && one.1 > other.1;
-        let ((within, _, why), cell, case) = all.reduce(|worst, next| if is_worse(&next.0, &worst.0) { next } else { worst })?;
+        let is_worse =
+            |one: &Shown, other: &Shown| one.0 > other.0 || one.0 == other.0 && one.1 > other.1;
+        let ((within, _, why), cell, case) =
+            all.reduce(|worst, next| if is_worse(&next.0, &worst.0) { next } else { worst })?;
         let why = case.circumstances(&cell.outage) + &why;
         let is_bad = |_: &Cell, case: &Case| show(case).is_some_and(|shown| shown.0 == Within::No);
         let has_random_leader = !self.open_places.is_empty() && case.first_leader.is_none();
-        let (within, why, remedy) = if has_random_leader || self.depends_on_leader(|cell| cell.is_named, &is_bad) {
+        let (within, why, remedy) = if has_random_leader
+            || self.depends_on_leader(|cell| cell.is_named, &is_bad)
+        {
             (Within::Unknown, format!("that depends on where the leader is: {why}"), PLACE_LEADER)
-        } else if within == Within::Yes && self.cells.iter().any(|cell| cell.is_named && cell.is_partial) {
-            (Within::Unknown, "the nodes can fail in too many ways to try all".to_owned(), "name the failed nodes with --down")
+        } else if within == Within::Yes
+            && self.cells.iter().any(|cell| cell.is_named && cell.is_partial)
+        {
+            (
+                Within::Unknown,
+                "the nodes can fail in too many ways to try all".to_owned(),
+                "name the failed nodes with --down",
+            )
         } else {
             (within, why, MORE_ROUNDS)
         };
@@ -114,37 +160,60 @@ impl Column {
     fn doubts(&self, plan: &Benchmark) -> Vec<Judged> {
         let required = plan.requirements();
         let unknown = |missed, why, remedy| Judged { missed, within: Within::Unknown, why, remedy };
-        let of_zones = if required.zones.contains(&quorate_databases::topology::Domain::Region) { Missed::DataCentre } else { Missed::Failures };
+        let of_zones = if required.zones.contains(&quorate_databases::topology::Domain::Region) {
+            Missed::DataCentre
+        } else {
+            Missed::Failures
+        };
         let kinds: [(Missed, &str, fn(Effect) -> bool); 2] = [
             (of_zones, "operations can stop", |effect| !effect.service.is_whole()),
             (Missed::Durability, "writes can be lost", |effect| effect.loses_data),
         ];
         let mut all = Vec::new();
-        for (missed, harm, is_bad) in kinds.into_iter().filter(|(missed, ..)| required.durability || *missed != Missed::Durability) {
+        for (missed, harm, is_bad) in kinds
+            .into_iter()
+            .filter(|(missed, ..)| required.durability || *missed != Missed::Durability)
+        {
             if self.depends_on_leader(|cell| cell.is_required, &|_, case| is_bad(case.effect)) {
-                all.push(unknown(missed, format!("{harm} with the leader in some places"), PLACE_LEADER));
+                all.push(unknown(
+                    missed,
+                    format!("{harm} with the leader in some places"),
+                    PLACE_LEADER,
+                ));
             }
         }
         if let Some(electors) = self.unplaced_electors.filter(|_| !required.zones.is_empty()) {
-            all.push(unknown(of_zones, format!("one zone may have half of the {electors}"), PLACE_ELECTORS));
+            all.push(unknown(
+                of_zones,
+                format!("one zone may have half of the {electors}"),
+                PLACE_ELECTORS,
+            ));
         }
         all
     }
 
     pub(super) fn judge(&mut self, plan: &Benchmark, has_stale_limit: bool) {
-        let latency = plan.objective.and_then(|limit| self.limit(Missed::Latency, &|case| case.latency(limit)));
+        let latency = plan
+            .objective
+            .and_then(|limit| self.limit(Missed::Latency, &|case| case.latency(limit)));
         let staleness = self.limit(Missed::Staleness, &Case::staleness).filter(|_| has_stale_limit);
         self.judged = self.doubts(plan).into_iter().chain(latency).chain(staleness).collect();
     }
 
     /// The cases whose further rounds may decide a limit.
     pub(super) fn undecided(&self) -> impl Iterator<Item = &Case> {
-        let is_open = |missed| self.judged(missed).is_some_and(|it| it.within == Within::Unknown && it.remedy == MORE_ROUNDS);
+        let is_open = |missed| {
+            self.judged(missed)
+                .is_some_and(|it| it.within == Within::Unknown && it.remedy == MORE_ROUNDS)
+        };
         let [latency, staleness] = [Missed::Latency, Missed::Staleness].map(is_open);
         let is_undecided = move |figures: &Figures| {
-            latency && figures.is_fast == Some(Within::Unknown) || staleness && figures.is_fresh == Some(Within::Unknown)
+            latency && figures.is_fast == Some(Within::Unknown)
+                || staleness && figures.is_fresh == Some(Within::Unknown)
         };
-        self.cases(|cell| cell.is_named).map(|(_, case)| case).filter(move |case| case.figures.as_ref().is_some_and(is_undecided))
+        self.cases(|cell| cell.is_named)
+            .map(|(_, case)| case)
+            .filter(move |case| case.figures.as_ref().is_some_and(is_undecided))
     }
 
     pub fn judged(&self, missed: Missed) -> Option<&Judged> {
@@ -167,12 +236,20 @@ impl Column {
 
     /// The typical wait in the cluster as it is, averaged over the places of the leader.
     pub fn wait(&self) -> Option<Estimate> {
-        let mean = |part: fn(Estimate) -> f64| weighted_mean(self.as_it_is().filter_map(|figures| Some((part(figures.wait?), 1.0))));
-        Some(Estimate { value: mean(|it| it.value)?, low: mean(|it| it.low)?, high: mean(|it| it.high)? })
+        let mean = |part: fn(Estimate) -> f64| {
+            weighted_mean(self.as_it_is().filter_map(|figures| Some((part(figures.wait?), 1.0))))
+        };
+        Some(Estimate {
+            value: mean(|it| it.value)?,
+            low: mean(|it| it.low)?,
+            high: mean(|it| it.high)?,
+        })
     }
 
     /// The highest share of stale reads in the cluster as it is.
     pub fn stale(&self) -> Option<Estimate> {
-        self.as_it_is().filter_map(|figures| figures.stale).max_by(|one, other| one.value.total_cmp(&other.value))
+        self.as_it_is()
+            .filter_map(|figures| figures.stale)
+            .max_by(|one, other| one.value.total_cmp(&other.value))
     }
 }

@@ -35,7 +35,12 @@ pub struct Links {
 /// The name of each node in a table. Without regions, a table may also have zones among which the nodes take turns.
 fn names_in(table: &LatencyMatrix, topology: &Topology) -> Result<Vec<String>, String> {
     let known = |node: &Node| {
-        let names = [node.name.clone(), format!("{}/{}", node.region, node.rack), node.rack.clone(), node.region.clone()];
+        let names = [
+            node.name.clone(),
+            format!("{}/{}", node.region, node.rack),
+            node.rack.clone(),
+            node.region.clone(),
+        ];
         names.into_iter().find(|name| table.knows(name))
     };
     let (nodes, all) = (&topology.nodes, table.names());
@@ -57,14 +62,19 @@ impl Links {
     ///
     /// # Errors
     /// If a table lacks a node with data, or the time between two regions.
-    pub fn new(topology: &Topology, given: RoundTrips<'_>, workload: &Workload) -> Result<Self, String> {
+    pub fn new(
+        topology: &Topology,
+        given: RoundTrips<'_>,
+        workload: &Workload,
+    ) -> Result<Self, String> {
         let (nodes, network) = (&topology.nodes, &workload.sim.network);
         let has_regions = nodes.iter().any(|node| node.region != nodes[0].region);
         let table = match given {
             RoundTrips::Table(table) if table.has_names() => Some(table),
             _ => None,
         };
-        let has_own_links = !has_regions && matches!(given, RoundTrips::OfWorkload) && !network.links.is_empty();
+        let has_own_links =
+            !has_regions && matches!(given, RoundTrips::OfWorkload) && !network.links.is_empty();
         let names = match table {
             Some(table) => names_in(table, topology)?,
             None if has_own_links => nodes.iter().map(|node| node.name.clone()).collect(),
@@ -75,14 +85,26 @@ impl Links {
             places.push(*firsts.entry((&node.region, name)).or_insert(index));
         }
         let centre = |node| workload.config.data_centre(node);
-        let of_file = network.links.iter().find(|(from, to, _)| centre(*from) != centre(*to)).map(|link| link.2);
+        let of_file = network
+            .links
+            .iter()
+            .find(|(from, to, _)| centre(*from) != centre(*to))
+            .map(|link| link.2);
         let is_delayed = workload.real().is_none_or(|real| real.spec().delays_links);
         let mut times = BTreeMap::new();
-        for [from, to] in firsts.values().flat_map(|from| firsts.values().map(|to| [*from, *to])).filter(|_| is_delayed) {
+        for [from, to] in firsts
+            .values()
+            .flat_map(|from| firsts.values().map(|to| [*from, *to]))
+            .filter(|_| is_delayed)
+        {
             let [here, there] = [from, to].map(|node| &nodes[node].region);
             let time = match given {
-                RoundTrips::Table(table) => table.between(&names[from], &names[to]).or_else(|| table.between(here, there)),
-                RoundTrips::One(time) => time.between("", "").filter(|_| here != there || !has_regions),
+                RoundTrips::Table(table) => {
+                    table.between(&names[from], &names[to]).or_else(|| table.between(here, there))
+                }
+                RoundTrips::One(time) => {
+                    time.between("", "").filter(|_| here != there || !has_regions)
+                }
                 RoundTrips::OfWorkload if has_own_links => {
                     let ends = (from as NodeId, to as NodeId);
                     network.links.iter().rfind(|link| (link.0, link.1) == ends).map(|link| link.2)
@@ -90,7 +112,9 @@ impl Links {
                 RoundTrips::OfWorkload => (here != there).then(|| of_file.unwrap_or(BETWEEN)),
             };
             if time.is_none() && here != there && nodes[from].has_data() && nodes[to].has_data() {
-                return Err(format!("no time between {here} and {there}; expected a time for every two zones that have nodes"));
+                return Err(format!(
+                    "no time between {here} and {there}; expected a time for every two zones that have nodes"
+                ));
             }
             times.extend(time.map(|time| ([from, to], time)));
         }
@@ -131,6 +155,10 @@ impl Links {
     /// What clients beside one node pay to use the other; nothing within a zone.
     pub fn round_trip(&self, one: usize, other: usize) -> Nanos {
         let one_way = |from, to| self.between(from, to).unwrap_or(self.usual).middle();
-        if self.zones[one] == self.zones[other] { 0 } else { one_way(one, other) + one_way(other, one) }
+        if self.zones[one] == self.zones[other] {
+            0
+        } else {
+            one_way(one, other) + one_way(other, one)
+        }
     }
 }

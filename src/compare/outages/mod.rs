@@ -73,6 +73,8 @@ pub struct Case {
     pub first_leader: Option<String>,
     /// Where the leader is meanwhile, if the cluster has zones.
     pub leader: Option<String>,
+    /// Whether that is another one than before.
+    pub has_new_leader: bool,
     /// The region that the clients have moved to.
     pub seen_from: Option<String>,
     pub effect: Effect,
@@ -88,12 +90,16 @@ impl Site {
 
     /// Whether one of its nodes takes all writes.
     pub fn has_leader(&self) -> bool {
-        Settings::named(&self.config.system).is_some_and(|system| system.behaviour.roles.contains(&Role::Primary))
+        Settings::named(&self.config.system)
+            .is_some_and(|system| system.behaviour.roles.contains(&Role::Primary))
     }
 
     /// What users call the place of a node: its region, or else its rack, or else its zone in a table of latencies.
     fn place_of(&self, node: usize) -> &str {
         let own = &self.topology().nodes[node];
-        [&*own.region, &own.rack].into_iter().find(|name| !name.is_empty()).unwrap_or(self.links.zone(node))
+        [&*own.region, &own.rack]
+            .into_iter()
+            .find(|name| !name.is_empty())
+            .unwrap_or(self.links.zone(node))
     }
 }

@@ -46,10 +46,19 @@ impl Draft<'_> {
             Source::Point(scenario) => match results.of(self.place, scenario).first() {
                 None => Vec::new(),
                 Some(point) if self.row.zones.is_empty() => vec![("", &point.measured.all)],
-                Some(point) => self.row.zones.iter().map(|zone| &*zone.name).zip(&point.measured.zones).collect(),
+                Some(point) => self
+                    .row
+                    .zones
+                    .iter()
+                    .map(|zone| &*zone.name)
+                    .zip(&point.measured.zones)
+                    .collect(),
             },
         };
-        let most_stale = plan.demands.staleness.filter(|_| !self.column.condition.forbids(quorate_checker::Anomaly::StaleRead));
+        let most_stale = plan
+            .demands
+            .staleness
+            .filter(|_| !self.column.condition.forbids(quorate_checker::Anomaly::StaleRead));
         for case in self.column.cells.iter_mut().flat_map(|cell| &mut cell.cases) {
             case.figures = Figures::of(case, plan, (self.row, self.site), most_stale, &served);
         }
@@ -60,7 +69,9 @@ impl Draft<'_> {
     fn undecided(&self) -> Vec<usize> {
         let visits = self.column.undecided().flat_map(|case| &case.visits);
         let mut all: Vec<usize> = visits
-            .filter_map(|visit| if let Source::Scene(place) = visit.source { Some(place) } else { None })
+            .filter_map(
+                |visit| if let Source::Scene(place) = visit.source { Some(place) } else { None },
+            )
             .filter(|place| self.timed[*place].0 < SETTLING_SIMULATED)
             .collect();
         all.sort_unstable();
@@ -76,7 +87,12 @@ impl Benchmark {
     }
 
     /// Returns false if it was stopped.
-    pub(crate) fn time_outages(&self, results: &mut Results, cancel: Cancel, tell: Tell<'_>) -> Result<bool, RunError> {
+    pub(crate) fn time_outages(
+        &self,
+        results: &mut Results,
+        cancel: Cancel,
+        tell: Tell<'_>,
+    ) -> Result<bool, RunError> {
         if !self.has_outages() {
             return Ok(true);
         }
@@ -86,11 +102,16 @@ impl Benchmark {
             let rate = self.rates.next(self, row, &[]).unwrap_or_else(|| self.usual_rate(row));
             // The row could not have been made if its site rejected its settings.
             let (column, scenes) = survey(self, row, site, &required, rate).ok()?;
-            let timed = scenes.iter().map(|scene| (0, vec![ClientStats::default(); scene.zones.len()])).collect();
+            let timed = scenes
+                .iter()
+                .map(|scene| (0, vec![ClientStats::default(); scene.zones.len()]))
+                .collect();
             Some(Draft { place, row, site, column, scenes, timed })
         };
-        let mut drafts: Vec<Draft<'_>> = (0..self.rows.len()).into_par_iter().filter_map(draft).collect();
-        let mut wanted: Vec<Vec<usize>> = drafts.iter().map(|draft| (0..draft.scenes.len()).collect()).collect();
+        let mut drafts: Vec<Draft<'_>> =
+            (0..self.rows.len()).into_par_iter().filter_map(draft).collect();
+        let mut wanted: Vec<Vec<usize>> =
+            drafts.iter().map(|draft| (0..draft.scenes.len()).collect()).collect();
         loop {
             let mut runs = Vec::new();
             for (at, (draft, scenes)) in drafts.iter().zip(&wanted).enumerate() {
@@ -102,19 +123,36 @@ impl Benchmark {
             }
             let run = |&(at, scene, round): &(usize, usize, u32)| {
                 let draft = &drafts[at];
-                let goes_on = !cancel.is_requested() && tell(Step::TimesOutage { row: draft.place });
+                let goes_on =
+                    !cancel.is_requested() && tell(Step::TimesOutage { row: draft.place });
                 let seed = Seed(self.seed.0.wrapping_add(round.into()));
-                if goes_on { self.run_scene(draft.row, &draft.scenes[scene], (draft.column.rate, seed), cancel) } else { Ok(None) }
+                if goes_on {
+                    self.run_scene(
+                        draft.row,
+                        &draft.scenes[scene],
+                        (draft.column.rate, seed),
+                        cancel,
+                    )
+                } else {
+                    Ok(None)
+                }
             };
-            let all: Result<Vec<Option<Ran>>, RunError> =
-                if self.is_simulated() { runs.par_iter().map(run).collect() } else { runs.iter().map(run).collect() };
+            let all: Result<Vec<Option<Ran>>, RunError> = if self.is_simulated() {
+                runs.par_iter().map(run).collect()
+            } else {
+                runs.iter().map(run).collect()
+            };
             let mut is_complete = true;
             for ((at, scene, _), ran) in runs.into_iter().zip(all?) {
                 is_complete &= ran.is_some();
                 let (groups, history) = ran.unwrap_or_default();
                 let draft = &mut drafts[at];
                 draft.timed[scene].0 += 1;
-                draft.timed[scene].1.iter_mut().zip(&groups).for_each(|(seen, group)| seen.add(group));
+                draft.timed[scene]
+                    .1
+                    .iter_mut()
+                    .zip(&groups)
+                    .for_each(|(seen, group)| seen.add(group));
                 if let Some(history) = history {
                     results.violation.get_or_insert((draft.place, history));
                 }
@@ -126,14 +164,21 @@ impl Benchmark {
             }
             wanted = drafts.iter().map(Draft::undecided).collect();
             if !is_complete || !self.is_simulated() || wanted.iter().all(Vec::is_empty) {
-                results.outages = drafts.into_iter().map(|draft| (draft.place, draft.column)).collect();
+                results.outages =
+                    drafts.into_iter().map(|draft| (draft.place, draft.column)).collect();
                 return Ok(is_complete);
             }
         }
     }
 
     /// `None` if it was cancelled.
-    fn run_scene(&self, row: &Row, scene: &Scene, (rate, seed): (f64, Seed), cancel: Cancel) -> Result<Option<Ran>, RunError> {
+    fn run_scene(
+        &self,
+        row: &Row,
+        scene: &Scene,
+        (rate, seed): (f64, Seed),
+        cancel: Cancel,
+    ) -> Result<Option<Ran>, RunError> {
         let (mut workload, n) = (row.workload.clone(), scene.config.n);
         if !workload.is_real() {
             workload.config = scene.config.clone();
@@ -150,7 +195,8 @@ impl Benchmark {
             ..Row::new(workload, Vec::new())
         };
         let length = if is_short { Length::Operations } else { self.length };
-        let trial = Trial { row, scenario: Scenario::Healthy, rate, seed, victim: 0, is_awaited: true };
+        let trial =
+            Trial { row, scenario: Scenario::Healthy, rate, seed, victim: 0, is_awaited: true };
         let (mut workload, mut load) = self.load_of_length(&trial, length);
         load.routing.unreachable = scene.down.iter().copied().collect();
         // A simulated scene only stands for the cluster in its times. The other runs test the guarantee.
@@ -162,7 +208,8 @@ impl Benchmark {
             }
             offer(world, &workload, &load, seed, &mut |_| !cancel.is_requested())
         };
-        let (run, observed) = self.backend.with_world(&workload, (seed, self.service), cancel, run)?;
+        let (run, observed) =
+            self.backend.with_world(&workload, (seed, self.service), cancel, run)?;
         if run.stopped_at.is_some() {
             return Ok(None);
         }

@@ -170,7 +170,8 @@ impl Entry {
     /// Whether others are as safe, shown to be better in one measured figure, and not shown to be worse in the other.
     fn is_beaten_by(&self, other: &Self) -> bool {
         let is_worse = |one: &Self, other| one.is_slower_by(0.0, other) || one.is_staler(other);
-        let is_beaten = is_worse(self, other) && !is_worse(other, self) && !other.is_down_longer(self);
+        let is_beaten =
+            is_worse(self, other) && !is_worse(other, self) && !other.is_down_longer(self);
         self.safety == other.safety && (is_beaten || self.is_down_longer(other))
     }
 
@@ -189,7 +190,11 @@ impl Entry {
             Some(missed) => Loss::Misses(missed),
             None if is_farther => first.unknown.first().map_or(Loss::Stale, |it| Loss::Misses(*it)),
             None if self.wait.is_none() => Loss::Untimed,
-            None if self.is_slower(first) || self.is_beaten_by(first) && !self.is_staler(first) && !self.is_down_longer(first) => {
+            None if self.is_slower(first)
+                || self.is_beaten_by(first)
+                    && !self.is_staler(first)
+                    && !self.is_down_longer(first) =>
+            {
                 Loss::Slower
             }
             None => Loss::Tied,

@@ -15,7 +15,9 @@ use quorate_harness::promise::{Promise, Survived};
 use quorate_harness::protocol::{Configuration, Durability};
 use quorate_harness::support::time::Nanos;
 use quorate_run::judge::Headline;
-use quorate_workload::guarantee::{Answer, LatencyLimit, Missed, Question, Requirements, answer_for};
+use quorate_workload::guarantee::{
+    Answer, LatencyLimit, Missed, Question, Requirements, answer_for,
+};
 use quorate_workload::{configuration_of, variations_of};
 
 use super::outages::Judged;

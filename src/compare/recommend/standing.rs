@@ -82,7 +82,13 @@ impl Contest<'_> {
         ranking::order(&entries).into_iter().map(|place| ranked[place].clone()).collect()
     }
 
-    fn standing(&self, place: usize, healthy: Option<&Point>, column: Option<&Column>, is_broken: bool) -> Standing {
+    fn standing(
+        &self,
+        place: usize,
+        healthy: Option<&Point>,
+        column: Option<&Column>,
+        is_broken: bool,
+    ) -> Standing {
         let (candidate, required) = (&self.candidates[place], self.requirements);
         let zone =
             self.plan.rows[place].zones.iter().position(|it| Some(it.name.as_str()) == self.zone);
@@ -100,20 +106,33 @@ impl Contest<'_> {
         // Then theory is wrong, or the model of the system.
         missed.extend(is_broken.then_some(Missed::Consistency));
         let judged = column.map_or_default(|column| column.judged.clone());
-        let objective = required.latency.map(|latency| Objective { latency, quantile: required.quantile });
+        let objective =
+            required.latency.map(|latency| Objective { latency, quantile: required.quantile });
         let limits = [
             (Missed::Latency, objective.map(|limit| limit.is_kept(&seen, required.reads, true))),
-            (Missed::Staleness, required.staleness.filter(|_| !is_fresh).map(|it| seen.is_rarely_stale(it))),
+            (
+                Missed::Staleness,
+                required.staleness.filter(|_| !is_fresh).map(|it| seen.is_rarely_stale(it)),
+            ),
         ];
         let mut measured: Vec<(Missed, Within)> = Vec::new();
         for (requirement, within) in limits {
             // The figures of other settings cannot show that these meet a limit.
             let within = within.map(|within| if is_timed { within } else { Within::No });
-            measured.extend(within.filter(|_| !is_timed || column.is_none()).map(|within| (requirement, within)));
+            measured.extend(
+                within
+                    .filter(|_| !is_timed || column.is_none())
+                    .map(|within| (requirement, within)),
+            );
         }
         measured.extend(judged.iter().map(|it| (it.missed, it.within)));
-        for (requirement, within) in measured.into_iter().filter(|(_, within)| *within != Within::Yes) {
-            unknown.extend((within == Within::Unknown && !missed.contains(&requirement)).then_some(requirement));
+        for (requirement, within) in
+            measured.into_iter().filter(|(_, within)| *within != Within::Yes)
+        {
+            unknown.extend(
+                (within == Within::Unknown && !missed.contains(&requirement))
+                    .then_some(requirement),
+            );
             missed.push(requirement);
         }
         missed.sort();
@@ -127,7 +146,8 @@ impl Contest<'_> {
             changes: candidate.config.choice().map_or_default(|it| Changes::of(&it)),
             capacity: 0.0,
             wait: column.and_then(Column::wait).or_else(|| {
-                timed.and_then(|it| it.measured.typical_wait(zone, required.reads, it.timeout, true))
+                timed
+                    .and_then(|it| it.measured.typical_wait(zone, required.reads, it.timeout, true))
             }),
             downtime: None,
             stale: seen.stale_reads().filter(|share| share.value > 0.0),

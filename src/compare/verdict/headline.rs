@@ -53,6 +53,9 @@ impl Compared<'_> {
         {
             return Headline::inconclusive(omission);
         }
+        let has_limit = first.is_some()
+            && (self.plan.demands.downtime.is_some()
+                || objective.is_some() && !self.plan.rates.are_several());
         let text = match (self.regressions, choice.row()) {
             (Some(all), _) => format!("Passed: {}", all.summary()),
             (None, Some(_)) => format!("Recommended: {}", choice.name()),
@@ -67,6 +70,7 @@ impl Compared<'_> {
                     "{}; but the faults of the workload, which were not injected, end these guarantees",
                     checked.text
                 ),
+                _ if has_limit => "Meets all requirements".to_owned(),
                 _ => return checked,
             },
         };
@@ -178,7 +182,11 @@ impl Compared<'_> {
         }
         Headline::passed(
             pass,
-            text + if plan.scenarios == [Scenario::Healthy] && !plan.counts_losses && plan.failovers.is_empty() && !plan.has_outages() {
+            text + if plan.scenarios == [Scenario::Healthy]
+                && !plan.counts_losses
+                && plan.failovers.is_empty()
+                && !plan.has_outages()
+            {
                 NO_FAULTS
             } else {
                 ""

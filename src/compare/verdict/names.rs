@@ -136,7 +136,11 @@ impl Compared<'_> {
                     || own.real().is_some()
                     || own.config.protocol == others.config.protocol)
         };
-        if self.plan.rows.iter().all(is_alike) {
+        let differs_in_leader = row.leader_in.is_some()
+            && self.plan.rows.iter().all(|other| settings_name(other) == settings_name(row));
+        if differs_in_leader && self.plan.rows.iter().all(is_alike) {
+            with_leader("default settings", row.leader_in.as_deref())
+        } else if self.plan.rows.iter().all(is_alike) {
             shown_row_name(row)
         } else {
             format!("{}, {}", shown_group_name(row), shown_row_name(row))

@@ -194,8 +194,9 @@ impl Regressions {
         let (name, now) = (full_name(&plan.rows[row]), capacity(row));
         let old = match baseline {
             Some(old)
-                if old.limit.map(|it| (LatencyLimit { read: it.read_ns, write: it.write_ns }, it.quantile))
-                    != plan.objective.map(|it| (it.latency, it.quantile)) =>
+                if old.limit.map(|it| {
+                    (LatencyLimit { read: it.read_ns, write: it.write_ns }, it.quantile)
+                }) != plan.objective.map(|it| (it.latency, it.quantile)) =>
             {
                 self.undecided
                     .get_or_insert("the baseline has another limit on latency".to_owned());

@@ -108,7 +108,8 @@ impl RealCluster {
 pub fn config_in_modes(real: &RealCluster, n: u16) -> Option<DatabaseConfig> {
     let spec = real.spec();
     // A model has a replica on each node, in one data centre.
-    let has_factor = real.system.db.settings().iter().any(|setting| setting.name == Setting::REPLICAS);
+    let has_factor =
+        real.system.db.settings().iter().any(|setting| setting.name == Setting::REPLICAS);
     if has_factor && !spec.replicas.is_empty() && spec.replicas != [(String::new(), n)] {
         return None;
     }

@@ -100,7 +100,10 @@ pub(super) static POSTGRESQL: Settings = Settings {
         }),
         source: "PostgreSQL documentation, synchronous_standby_names, synchronous_commit",
         roles: &[Role::Primary, Role::Passive, Role::Controller],
-        electors: |choice| (!choice.is_on(&NO_FAILOVER)).then_some("members of the failover tool's store (such as Patroni's etcd)"),
+        electors: |choice| {
+            (!choice.is_on(&NO_FAILOVER))
+                .then_some("failover tool's voters (such as Patroni's etcd)")
+        },
         reads_avoid_leader: |choice| choice.word(&READ).ends_with("standby"),
         native,
         complete,

@@ -129,7 +129,9 @@ impl Topology {
     /// Makes a node the primary, in the place of any other.
     pub fn lead_by(&mut self, leader: usize) {
         for (index, node) in self.nodes.iter_mut().enumerate() {
-            for role in node.roles.iter_mut().filter(|role| matches!(role, Role::Voter | Role::Primary)) {
+            for role in
+                node.roles.iter_mut().filter(|role| matches!(role, Role::Voter | Role::Primary))
+            {
                 *role = if index == leader { Role::Primary } else { Role::Voter };
             }
         }

@@ -14,12 +14,16 @@ pub const SETS_MAX: usize = 500;
 pub enum Outage {
     Nothing,
     /// Any one node of a region, apart from the leader.
-    Node { region: String },
+    Node {
+        region: String,
+    },
     Leader,
     /// Any so many nodes, but at least two.
     Nodes(usize),
     /// Any one rack of a region.
-    Rack { region: String },
+    Rack {
+        region: String,
+    },
     Region(String),
 }
 
@@ -75,10 +79,12 @@ impl Outage {
         is_alike: &dyn Fn(usize, usize) -> bool,
     ) -> Vec<Lost> {
         let of_nodes = |nodes: Vec<usize>| {
-            let names: Vec<String> = nodes.iter().map(|node| topology.nodes[*node].name.clone()).collect();
+            let names: Vec<String> =
+                nodes.iter().map(|node| topology.nodes[*node].name.clone()).collect();
             Lost { name: all_of(&names), nodes, region: None }
         };
-        let is_in = |node: usize, region: &str| region.is_empty() || topology.nodes[node].region == region;
+        let is_in =
+            |node: usize, region: &str| region.is_empty() || topology.nodes[node].region == region;
         match self {
             Self::Nothing => vec![Lost::default()],
             Self::Leader => Vec::from_iter(leader.map(|node| of_nodes(vec![node]))),
@@ -97,10 +103,16 @@ impl Outage {
             Self::Rack { region } => {
                 let racks = topology.zones(Domain::Rack);
                 let mut nodes: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-                for (node, rack) in racks.of.iter().enumerate().filter(|(node, _)| is_in(*node, region)) {
+                for (node, rack) in
+                    racks.of.iter().enumerate().filter(|(node, _)| is_in(*node, region))
+                {
                     nodes.entry(*rack).or_default().push(node);
                 }
-                let lost = |(rack, nodes): (usize, _)| Lost { name: racks.names[rack].clone(), nodes, region: None };
+                let lost = |(rack, nodes): (usize, _)| Lost {
+                    name: racks.names[rack].clone(),
+                    nodes,
+                    region: None,
+                };
                 nodes.into_iter().take(SETS_MAX + 1).map(lost).collect()
             }
             Self::Region(name) => vec![Lost {
@@ -137,7 +149,12 @@ fn classes(
 }
 
 /// Adds each way to take `count` more nodes from these classes.
-fn choose(classes: &[Vec<usize>], count: usize, chosen: &mut Vec<usize>, sets: &mut Vec<Vec<usize>>) {
+fn choose(
+    classes: &[Vec<usize>],
+    count: usize,
+    chosen: &mut Vec<usize>,
+    sets: &mut Vec<Vec<usize>>,
+) {
     if count == 0 {
         return sets.push(chosen.clone());
     }

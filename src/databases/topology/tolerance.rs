@@ -282,13 +282,14 @@ struct Audiences<'a> {
 impl<'a> Audiences<'a> {
     fn new(index: &'a LayoutIndex<'a>, sets: &[ReplicaSet], clients_in: Option<&str>) -> Self {
         let layout = index.layout;
-        let audience = |region: String| Audience { index, rules: index.rules(sets, &region), region };
+        let audience =
+            |region: String| Audience { index, rules: index.rules(sets, &region), region };
         let mut regions = layout.client_regions();
         let only = clients_in.filter(|region| layout.has_own_rule(region, &regions));
         regions.retain(|region| Some(region.as_str()) != only);
         let mut own: Vec<Audience<'_>> = regions.into_iter().map(audience).collect();
-        let mut elsewhere =
-            only.map_or_default(|only| std::mem::replace(&mut own, vec![audience(only.to_owned())]));
+        let mut elsewhere = only
+            .map_or_default(|only| std::mem::replace(&mut own, vec![audience(only.to_owned())]));
         let is_lost = |one: &Audience<'_>| layout.topology.lost_regions.contains(&one.region);
         elsewhere.retain(|one| !is_lost(one));
         let has_refuge = !elsewhere.is_empty() || !own.iter().all(is_lost);
@@ -305,7 +306,9 @@ impl<'a> Audiences<'a> {
             let there = all.iter().filter(|one| one.region.is_empty() || is_there(&one.region));
             there.map(|one| one.service(is_down)).reduce(Service::and)
         };
-        of(&self.own).or_else(|| of(&self.elsewhere)).unwrap_or(Service { reads: false, writes: false })
+        of(&self.own)
+            .or_else(|| of(&self.elsewhere))
+            .unwrap_or(Service { reads: false, writes: false })
     }
 
     fn lose_data(&self, is_lost: &[bool]) -> bool {
@@ -314,7 +317,8 @@ impl<'a> Audiences<'a> {
 
     /// Judges the loss of some nodes, on top of those that are down. If they are a `region`, its clients move.
     fn effect(&self, is_down: &[bool], is_lost: &[bool], region: Option<&str>) -> Effect {
-        let is_gone: Vec<bool> = is_down.iter().zip(is_lost).map(|(down, lost)| *down || *lost).collect();
+        let is_gone: Vec<bool> =
+            is_down.iter().zip(is_lost).map(|(down, lost)| *down || *lost).collect();
         Effect {
             service: self.service(&is_gone, &|own| Some(own) != region),
             loses_data: self.lose_data(is_lost),
@@ -329,7 +333,11 @@ impl Layout<'_> {
 
     /// The nodes that the user has named as down. A cluster that reports others as down has long gone on without them.
     fn is_named_down(&self) -> Vec<bool> {
-        self.topology.nodes.iter().map(|node| node.is_down && node.origins.state == Origin::Given).collect()
+        self.topology
+            .nodes
+            .iter()
+            .map(|node| node.is_down && node.origins.state == Origin::Given)
+            .collect()
     }
 
     /// What it tolerates for the clients in a region, or in all. `failure` has the probability that each node is down.
@@ -374,14 +382,18 @@ impl Layout<'_> {
             if lost.nodes.is_empty() {
                 is_lost = self.is_named_down();
             }
-            let is_gone: Vec<bool> = is_down.iter().zip(&is_lost).map(|(down, lost)| *down || *lost).collect();
+            let is_gone: Vec<bool> =
+                is_down.iter().zip(&is_lost).map(|(down, lost)| *down || *lost).collect();
             let harm = |set: &&ReplicaSet| {
                 let regions: BTreeSet<&str> =
                     set.replicas.iter().map(|node| &*self.topology.nodes[*node].region).collect();
                 (set.replicas.iter().filter(|node| is_gone[**node]).count(), regions.len())
             };
             let worst = index.replica_sets(&is_gone, false).iter().max_by_key(harm).cloned();
-            (audiences.effect(&is_down, &is_lost, lost.region.as_deref()), worst.unwrap_or_default())
+            (
+                audiences.effect(&is_down, &is_lost, lost.region.as_deref()),
+                worst.unwrap_or_default(),
+            )
         };
         all.iter().map(judge).collect()
     }
@@ -404,8 +416,10 @@ impl Layout<'_> {
         let is_in: Vec<bool> = zones.of.iter().map(|of| *of == zone).collect();
         let first = is_in.iter().position(|is_in| *is_in);
         let region = first.map_or("", |node| &self.topology.nodes[node].region);
-        let effect = audiences.effect(is_down, &is_in, (domain == Domain::Region).then_some(region));
-        let is_apart: Vec<bool> = is_down.iter().zip(&is_in).map(|(down, is_in)| *down || !is_in).collect();
+        let effect =
+            audiences.effect(is_down, &is_in, (domain == Domain::Region).then_some(region));
+        let is_apart: Vec<bool> =
+            is_down.iter().zip(&is_in).map(|(down, is_in)| *down || !is_in).collect();
         ZoneFailure {
             domain,
             name: zones.names[zone].clone(),

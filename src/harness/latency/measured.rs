@@ -124,8 +124,9 @@ impl LatencyMatrix {
         let mut links = Vec::new();
         for (from, to) in pairs(nodes.len()) {
             // Links within the same zones have the same times, which may be millions.
-            let latency =
-                latencies.entry([zones[from], zones[to]]).or_insert_with_key(|[from, to]| self.between(from, to));
+            let latency = latencies
+                .entry([zones[from], zones[to]])
+                .or_insert_with_key(|[from, to]| self.between(from, to));
             links.extend(latency.map(|latency| (from, to, latency)));
         }
         Ok(links)

@@ -180,7 +180,8 @@ impl Returns {
                 if elements.iter().collect::<BTreeSet<_>>().len() < elements.len() {
                     return None;
                 }
-                match elements.iter().try_fold(0, |bits: Value, element| Some(bits | bit(element)?)) {
+                match elements.iter().try_fold(0, |bits: Value, element| Some(bits | bit(element)?))
+                {
                     Some(bits) => Response::Value(Some(bits)),
                     None => Response::elements(elements, None),
                 }

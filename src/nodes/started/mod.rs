@@ -389,7 +389,9 @@ impl Installed {
     /// Hands the lead to the node that is to be the primary, if the system elects one by itself.
     fn place_leader(&mut self) -> Result<(), LiveError> {
         let primary = self.real.spec.nodes.iter().position(|node| node.is(topology::Role::Primary));
-        let Some((id, lead)) = primary.zip(self.real.maintenance(Maintenance::Lead)) else { return Ok(()) };
+        let Some((id, lead)) = primary.zip(self.real.maintenance(Maintenance::Lead)) else {
+            return Ok(());
+        };
         let (members, position) = (self.members.cluster(), self.members.position(id as NodeId));
         self.wait(id as NodeId, |this| Ok(this.ask(lead(&members, position), this.answer_max())))
     }

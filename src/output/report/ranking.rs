@@ -91,7 +91,9 @@ pub(super) fn why_behind(own: &Entry, first: &Entry) -> String {
             "it is safer, but measurably slower than the fastest row".to_owned()
         }
         (_, Some(difference)) => format!("it is about as fast, but {difference}"),
-        _ if own.is_down_longer(first) => "it is about as fast, but its failovers take longer".to_owned(),
+        _ if own.is_down_longer(first) => {
+            "it is about as fast, but its failovers take longer".to_owned()
+        }
         _ if own.is_staler(first) => "it is about as fast, but had more stale reads".to_owned(),
         _ if own.changes > first.changes => {
             "it is as good within the noise, but further from the database's defaults".to_owned()

@@ -22,8 +22,8 @@ use super::deployment::assumptions;
 use super::ranking::{
     UPPER_BOUND, spread_of_zones, stale_share, trade_offs, why_behind, why_first,
 };
-use super::{OutageTable, required, review};
 use super::text::guarantee;
+use super::{OutageTable, required, review};
 
 /// So many settings are more than background.
 const SHOWN: usize = 3;
@@ -86,7 +86,12 @@ impl RecommendationReport<'_> {
     }
 
     fn outages(&self) -> Option<OutageTable<'_>> {
-        let compared = Compared { plan: self.plan, results: self.results, regressions: None, provenance: None };
+        let compared = Compared {
+            plan: self.plan,
+            results: self.results,
+            regressions: None,
+            provenance: None,
+        };
         OutageTable::of(compared, &|row| self.candidates[row].name())
     }
 
@@ -132,7 +137,10 @@ impl RecommendationReport<'_> {
         let own = place.map_or(&unmeasured, |place| &standings[place].ranked);
         let at_best = place.map(|place| standings[place].entry.at_best());
         let why = match at_best {
-            _ if place == Some(first) => return None,
+            // No place of the leader is the default.
+            _ if place == Some(first) || usual.config == self.candidates[first].config => {
+                return None;
+            }
             Some(entry) if entry.missed.is_empty() => {
                 let best = &standings[first].entry;
                 let is_behind = best.missed.is_empty() && entry.loss(best) == Loss::Slower;
@@ -144,7 +152,11 @@ impl RecommendationReport<'_> {
                 format!("with it, {}", clauses.reduce(|all, next| format!("{all}, and {next}"))?)
             }
         };
-        Some(format!("{} is not recommended. {}", usual.name(), sentence(&why)))
+        Some(format!(
+            "{} is not recommended. {}",
+            Candidate { leader: None, ..usual.clone() }.name(),
+            sentence(&why)
+        ))
     }
 
     pub fn answer(&self, background: &Background) -> Answer {
@@ -178,7 +190,10 @@ impl RecommendationReport<'_> {
             if headline.exit_code() == 0 {
                 facts.entry(Rank::Decides, "why", &sentence(&why));
                 facts.append(trade_offs(&entries, &|place| self.candidates[place].name()));
-                facts.append(self.outages().map_or_default(|table| table.about_winner(self.ranked[0].candidate)));
+                facts.append(
+                    self.outages()
+                        .map_or_default(|table| table.about_winner(self.ranked[0].candidate)),
+                );
             } else {
                 let text = format!("{} is shown to meet the requirements.", best.name());
                 facts.entry(Rank::Decides, "best", &text);
@@ -232,8 +247,14 @@ impl RecommendationReport<'_> {
         let others = self.ranked.iter().map(|one| one.candidate).filter(|it| !shown.contains(it));
         facts.append_at_most(Rank::Background, self.table(&standings, &others.collect::<Vec<_>>()));
         if let Some(table) = self.outages() {
-            facts.append_at_most(Rank::Background, table.facts(self.best().map(|(_, best)| best.candidate)));
-            facts.add(Rank::Background, review(table.site().topology(), Some(&table.site().links), &background.command));
+            facts.append_at_most(
+                Rank::Background,
+                table.facts(self.best().map(|(_, best)| best.candidate)),
+            );
+            facts.add(
+                Rank::Background,
+                review(table.site().topology(), Some(&table.site().links), &background.command),
+            );
         }
         let next = self.best().filter(|_| headline.exit_code() == 0).map(|(best, _)| Next {
             purpose: "This tests it under faults".to_owned(),
@@ -432,7 +453,10 @@ fn median(standing: &Standing, of: Of) -> Option<String> {
 
 /// What settings give instead of a requirement that they miss.
 fn instead(missed: Missed, one: &Ranked, candidate: &Candidate, requirements: &Goal) -> String {
-    let judged = one.judged.iter().find(|judged| judged.missed == missed && !candidate.missed.contains(&missed));
+    let judged = one
+        .judged
+        .iter()
+        .find(|judged| judged.missed == missed && !candidate.missed.contains(&missed));
     if let Some(judged) = judged.filter(|_| candidate.untimed().is_none()) {
         return judged.why.clone();
     }

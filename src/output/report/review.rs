@@ -15,7 +15,11 @@ const LISTED: usize = 8;
 /// A text as a label of Mermaid.
 fn label(text: &str) -> String {
     let plain = |letter: char| {
-        if letter.is_alphanumeric() || " .,-()".contains(letter) { letter.to_string() } else { format!("#{};", letter as u32) }
+        if letter.is_alphanumeric() || " .,-()".contains(letter) {
+            letter.to_string()
+        } else {
+            format!("#{};", letter as u32)
+        }
     };
     text.chars().map(plain).collect()
 }
@@ -33,7 +37,8 @@ fn picture(topology: &Topology, links: Option<&Links>) -> String {
     let mut out = "flowchart LR\n".to_owned();
     let regions = grouped(topology, &topology.such(|_| true), |node| &node.region);
     for (place, (region, nodes)) in regions.iter().enumerate() {
-        let title = if region.is_empty() { counted(nodes.len() as u64, "node") } else { label(region) };
+        let title =
+            if region.is_empty() { counted(nodes.len() as u64, "node") } else { label(region) };
         let _ = writeln!(out, "  subgraph r{place}[\"{title}\"]");
         let racks = grouped(topology, nodes, |node| &node.rack);
         for (rack, nodes) in racks.iter().filter(|_| racks.len() <= LISTED) {
@@ -46,13 +51,25 @@ fn picture(topology: &Topology, links: Option<&Links>) -> String {
             let _ = writeln!(out, "    b{}[\"{}\"]", nodes[0], lines.join("<br>"));
         }
         if racks.len() > LISTED {
-            let _ = writeln!(out, "    b{}[\"{} nodes in {} racks\"]", nodes[0], nodes.len(), racks.len());
+            let _ = writeln!(
+                out,
+                "    b{}[\"{} nodes in {} racks\"]",
+                nodes[0],
+                nodes.len(),
+                racks.len()
+            );
         }
         out += "  end\n";
     }
     let has_data = |nodes: &[usize]| nodes.iter().any(|node| topology.nodes[*node].has_data());
-    for (one, (_, here)) in regions.iter().enumerate().filter(|(_, (_, nodes))| regions.len() <= LISTED && has_data(nodes)) {
-        for (other, (_, there)) in regions.iter().enumerate().skip(one + 1).filter(|(_, (_, nodes))| has_data(nodes)) {
+    for (one, (_, here)) in regions
+        .iter()
+        .enumerate()
+        .filter(|(_, (_, nodes))| regions.len() <= LISTED && has_data(nodes))
+    {
+        for (other, (_, there)) in
+            regions.iter().enumerate().skip(one + 1).filter(|(_, (_, nodes))| has_data(nodes))
+        {
             if let Some(time @ 1..) = links.map(|links| links.round_trip(here[0], there[0])) {
                 let _ = writeln!(out, "  r{one} ---|\"{} ms\"| r{other}", millis(time as f64, 0));
             }

@@ -85,7 +85,10 @@ fn item(content: &Content, level: usize) -> String {
         Content::Listing { text } => escape::markdown_block(text),
         // The picture has only letters and digits of the user.
         Content::Review { picture, version, command } => {
-            format!("```mermaid\n{picture}```\n\nMade by quorate {version} with:\n\n{}", escape::markdown_block(command))
+            format!(
+                "```mermaid\n{picture}```\n\nMade by quorate {version} with:\n\n{}",
+                escape::markdown_block(command)
+            )
         }
     }
 }

@@ -10,7 +10,8 @@ use super::{groups, has_header, is_review, label_of};
 
 /// All that decides or weakens. The rest of a page is its background.
 pub(crate) fn markup(facts: &Facts) -> Markup {
-    let facts: Vec<&Fact> = facts.iter().filter(|fact| fact.rank != Rank::Background || is_review(fact)).collect();
+    let facts: Vec<&Fact> =
+        facts.iter().filter(|fact| fact.rank != Rank::Background || is_review(fact)).collect();
     html! { div.facts-of-answer { @for group in groups(&facts) {
         @let items = html! { @for fact in group { (item(&fact.content)) } };
         @match label_of(group[0]) {

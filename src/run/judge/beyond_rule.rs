@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use quorate_checker::{
-    Budget, Consistency, Datum, Decision, Event, HistoryOptions, Isolation, LoadedHistory, Object as Model,
-    Outcome,
+    Budget, Consistency, Datum, Decision, Event, HistoryOptions, Isolation, LoadedHistory,
+    Object as Model, Outcome,
 };
 use quorate_harness::client::{GROUP_SIZE, OPENING_BALANCE};
 use quorate_harness::object::ObjectOp;
@@ -62,12 +62,18 @@ pub(super) fn check(
             let banks = banks.filter(|(_, bank)| !bank.found.is_empty());
             let unkept =
                 banks.filter_map(|(key, bank)| keeps_transfers(*key, bank, run, budget).err());
-            unkept.min_by_key(|unkept| matches!(unkept, Unkept::Undecided(_))).map_or(Ok(()), Err)?;
+            unkept
+                .min_by_key(|unkept| matches!(unkept, Unkept::Undecided(_)))
+                .map_or(Ok(()), Err)?;
             if stated != Some(Condition::Isolated(Isolation::StrictSerializable)) {
                 return Ok(());
             }
             let clause = "a bank showed balances that it did not have at that time";
-            all_hold(linearizability(run.events.iter(), bank_model(), budget), STALE_BALANCES, clause)
+            all_hold(
+                linearizability(run.events.iter(), bank_model(), budget),
+                STALE_BALANCES,
+                clause,
+            )
         }
         _ => Ok(()),
     }
@@ -121,7 +127,9 @@ fn all_hold(decisions: Vec<Decision>, finding: &'static str, clause: &str) -> Re
                 return Err(Unkept::Violated(defect));
             }
             Decision::Undecided(why) => {
-                result = Err(Unkept::Undecided(format!("the order of the operations is undecided: {why}")));
+                result = Err(Unkept::Undecided(format!(
+                    "the order of the operations is undecided: {why}"
+                )));
             }
         }
     }

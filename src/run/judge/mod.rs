@@ -385,7 +385,10 @@ impl Prechecked {
         match beyond_rule::check(workload, &run, operations, budget) {
             Ok(()) => {}
             // An element that was lost or invented also breaks the order, but it is the cause.
-            Err(Unkept::Violated(defect)) if defect.finding == beyond_rule::OUT_OF_ORDER && symptoms.iter().next().is_some() => {
+            Err(Unkept::Violated(defect))
+                if defect.finding == beyond_rule::OUT_OF_ORDER
+                    && symptoms.iter().next().is_some() =>
+            {
                 gaps.push(defect.gap());
             }
             Err(Unkept::Violated(defect)) => {

@@ -214,11 +214,14 @@ impl Faults {
             up = up.difference(injected.window.down);
             match &undo.change {
                 FaultAction::Resume(nodes) => up = up.difference(nodes.iter().copied().collect()),
-                FaultAction::Heal(links) => cut.extend(links.iter().flat_map(|&(from, to)| [(from, to), (to, from)])),
+                FaultAction::Heal(links) => {
+                    cut.extend(links.iter().flat_map(|&(from, to)| [(from, to), (to, from)]))
+                }
                 _ => {}
             }
         }
-        let reached = |node| up.iter().filter(|other| !cut.contains(&(node, *other))).count() as u16;
+        let reached =
+            |node| up.iter().filter(|other| !cut.contains(&(node, *other))).count() as u16;
         up.iter().map(reached).max().unwrap_or(0)
     }
 

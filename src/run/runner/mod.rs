@@ -45,8 +45,8 @@ pub(super) use ending::break_off;
 pub use ending::{FinalReads, Recovery};
 pub(crate) use forbidden_lines::has_forbidden_line;
 pub use load::{
-    Ended, Failover, Failovers, FirstValues, Load, LostWrites, Observed, Repeats, Routing, Served, Stall, count_lost_writes, time_failovers,
-    offer, preload,
+    Ended, Failover, Failovers, FirstValues, Load, LostWrites, Observed, Repeats, Routing, Served,
+    Stall, count_lost_writes, offer, preload, time_failovers,
 };
 pub(super) use notices::send_notices;
 pub(super) use operator::hand_to;

@@ -38,8 +38,10 @@ impl Stalls {
     }
 
     fn since(&self, tried_at: Nanos, now: Nanos) -> Option<Range<Nanos>> {
-        Some(tried_at.max(self.succeeded_at)..now)
-            .filter(|stall| stall.end >= stall.start + self.limit.map_or(STALL_LEAST, |limit| limit.min(STALL_LEAST)))
+        Some(tried_at.max(self.succeeded_at)..now).filter(|stall| {
+            stall.end
+                >= stall.start + self.limit.map_or(STALL_LEAST, |limit| limit.min(STALL_LEAST))
+        })
     }
 
     fn length(&self, tried_at: Nanos, now: Nanos) -> Nanos {

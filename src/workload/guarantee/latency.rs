@@ -26,7 +26,8 @@ impl LatencyLimit {
             return show_duration(time);
         }
         let parts = [(self.read, "reads"), (self.write, "writes")].into_iter();
-        let parts = parts.filter_map(|(time, kind)| Some(format!("{} for {kind}", show_duration(time?))));
+        let parts =
+            parts.filter_map(|(time, kind)| Some(format!("{} for {kind}", show_duration(time?))));
         parts.collect::<Vec<_>>().join(" and ")
     }
 }
@@ -46,7 +47,11 @@ impl FromStr for LatencyLimit {
             let own = match kind.trim().to_ascii_lowercase().as_str() {
                 "read" | "reads" => &mut limit.read,
                 "write" | "writes" => &mut limit.write,
-                _ => return Err(format!("found `{part}`; expected one time, or read=20ms,write=250ms")),
+                _ => {
+                    return Err(format!(
+                        "found `{part}`; expected one time, or read=20ms,write=250ms"
+                    ));
+                }
             };
             if own.replace(time(value)?).is_some() {
                 return Err(format!("found two limits for {}; expected one", kind.trim()));
@@ -62,7 +67,8 @@ impl fmt::Display for LatencyLimit {
             return f.write_str(&exact_duration(time));
         }
         let parts = [("read", self.read), ("write", self.write)].into_iter();
-        let parts = parts.filter_map(|(kind, time)| Some(format!("{kind}={}", exact_duration(time?))));
+        let parts =
+            parts.filter_map(|(kind, time)| Some(format!("{kind}={}", exact_duration(time?))));
         f.write_str(&parts.collect::<Vec<_>>().join(","))
     }
 }
@@ -88,7 +94,9 @@ mod tests {
     #[test]
     fn a_limit_survives_being_written() {
         let times = [None, Some(1), Some(20_000_000), Some(1_500_000_000)];
-        for (read, write) in times.into_iter().flat_map(|read| times.map(|write| (read, write))).skip(1) {
+        for (read, write) in
+            times.into_iter().flat_map(|read| times.map(|write| (read, write))).skip(1)
+        {
             let limit = LatencyLimit { read, write };
             assert_eq!(limit.to_string().parse(), Ok(limit));
         }

@@ -55,11 +55,14 @@ impl Answer {
             let zones = self.tolerance.zones.iter().filter(|zone| zone.domain == domain);
             match (&zones.take(3).collect::<Vec<_>>()[..], guarantee.unplaced_electors) {
                 (few @ ([] | [_]), _) => {
-                    let cause = Cause::TooFewZones(domain, few.first().map(|zone| zone.name.clone()));
+                    let cause =
+                        Cause::TooFewZones(domain, few.first().map(|zone| zone.name.clone()));
                     availability.push((Failure::Zone(domain), cause));
                 }
                 // One of two zones has at least half of them.
-                ([_, _], Some(electors)) => of_electors.push((Failure::Zone(domain), Cause::TwoZones { electors, domain })),
+                ([_, _], Some(electors)) => {
+                    of_electors.push((Failure::Zone(domain), Cause::TwoZones { electors, domain }))
+                }
                 _ => {}
             }
         }

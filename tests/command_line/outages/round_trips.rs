@@ -6,7 +6,7 @@ use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use serde_json::Value;
 
-use super::Shell;
+use crate::Shell;
 
 const REGIONS: [&str; 4] = ["us", "eu", "ap", "sa"];
 /// In milliseconds: a round trip within a region, that from a client to its node, and the sync of a disk.
@@ -43,7 +43,11 @@ const AT_LEADER: Path = Leader(Nodes(1));
 const SETTINGS: &[(&str, Path, Path)] = &[
     ("cassandra --read ONE --write ALL", LOCAL, Nearest(1, AllLive)),
     ("cassandra --read QUORUM --write QUORUM", Nearest(1, Majority), Nearest(1, Majority)),
-    ("cassandra --read LOCAL_QUORUM --write EACH_QUORUM", Nearest(1, LocalMajority), Nearest(1, MajorityOfEachRegion)),
+    (
+        "cassandra --read LOCAL_QUORUM --write EACH_QUORUM",
+        Nearest(1, LocalMajority),
+        Nearest(1, MajorityOfEachRegion),
+    ),
     ("scylla --read TWO --write LOCAL_QUORUM", Nearest(1, Nodes(2)), Nearest(1, LocalMajority)),
     ("ceph", AT_LEADER, Leader(AllLive)),
     ("chubby", AT_LEADER, Leader(Majority)),
@@ -67,7 +71,11 @@ const SETTINGS: &[(&str, Path, Path)] = &[
     ("nats --read leader", AT_LEADER, Leader(Majority)),
     ("postgresql --read primary --write local", AT_LEADER, AT_LEADER),
     ("postgresql --read standby --set synchronous_standby_names=ANY1", Follower, Leader(Nodes(2))),
-    ("quorums --read 2 --write 2 --style last-write-wins", Nearest(1, Nodes(2)), Nearest(1, Nodes(2))),
+    (
+        "quorums --read 2 --write 2 --style last-write-wins",
+        Nearest(1, Nodes(2)),
+        Nearest(1, Nodes(2)),
+    ),
     ("rabbitmq --write quorum", Leader(Majority), Leader(Majority)),
     ("redis --read primary --write async", AT_LEADER, AT_LEADER),
     ("redis --read primary --write 1", AT_LEADER, Leader(Nodes(2))),
@@ -86,58 +94,94 @@ impl Cluster {
         let regions = rng.random_range(3..=4);
         let nodes = (0..regions).flat_map(|region| vec![region; rng.random_range(1..=2)]).collect();
         // On a plane, no detour is shorter than the direct way.
-        let places: Vec<[f64; 2]> = (0..4).map(|_| [0; 2].map(|_| rng.random_range(0.0..160.0))).collect();
+        let places: Vec<[f64; 2]> =
+            (0..4).map(|_| [0; 2].map(|_| rng.random_range(0.0..160.0))).collect();
         let round_trips = std::array::from_fn(|one| {
             std::array::from_fn(|other| match [places[one], places[other]] {
                 _ if one == other => WITHIN,
-                [[x, y], [other_x, other_y]] => (15.0 + libm::hypot(x - other_x, y - other_y)).round(),
+                [[x, y], [other_x, other_y]] => {
+                    (15.0 + libm::hypot(x - other_x, y - other_y)).round()
+                }
             })
         });
         Self { nodes, round_trips, home: rng.random_range(0..regions) }
     }
 
     fn options(&self, shell: &Shell) -> String {
-        let rows = REGIONS.iter().zip(self.round_trips).map(|(name, times)| format!("{name},{}\n", times.map(|time| time.to_string()).join(",")));
-        shell.write("rtt.csv", format!("rtt_ms,{}\n{}", REGIONS.join(","), rows.collect::<String>()));
-        let regions = self.nodes.chunk_by(|one, other| one == other).map(|all| format!("{}={}", REGIONS[all[0]], all.len()));
-        format!("--rf {} --latencies rtt.csv --clients-in {}", regions.collect::<Vec<_>>().join(","), REGIONS[self.home])
+        let rows = REGIONS.iter().zip(self.round_trips).map(|(name, times)| {
+            format!("{name},{}\n", times.map(|time| time.to_string()).join(","))
+        });
+        shell.write(
+            "rtt.csv",
+            format!("rtt_ms,{}\n{}", REGIONS.join(","), rows.collect::<String>()),
+        );
+        let regions = self
+            .nodes
+            .chunk_by(|one, other| one == other)
+            .map(|all| format!("{}={}", REGIONS[all[0]], all.len()));
+        format!(
+            "--rf {} --latencies rtt.csv --clients-in {}",
+            regions.collect::<Vec<_>>().join(","),
+            REGIONS[self.home]
+        )
     }
 
     /// The regions of the nodes that remain without a region, or without these nodes.
     fn without(&self, lost: &str) -> Vec<usize> {
-        let is_lost = |(node, region): &(usize, usize)| lost == REGIONS[*region] || lost.split([' ', ',']).any(|name| name == format!("n{}", node + 1));
-        self.nodes.iter().copied().enumerate().filter(|node| !is_lost(node)).map(|(_, region)| region).collect()
+        let is_lost = |(node, region): &(usize, usize)| {
+            lost == REGIONS[*region]
+                || lost.split([' ', ',']).any(|name| name == format!("n{}", node + 1))
+        };
+        self.nodes
+            .iter()
+            .copied()
+            .enumerate()
+            .filter(|node| !is_lost(node))
+            .map(|(_, region)| region)
+            .collect()
     }
 
     /// The time until so many of these nodes have answered one in a region, which answers itself at once.
     fn nearest(&self, from: usize, nodes: &[usize], count: usize) -> f64 {
-        let mut times: Vec<f64> = nodes.iter().map(|region| self.round_trips[from][*region]).collect();
+        let mut times: Vec<f64> =
+            nodes.iter().map(|region| self.round_trips[from][*region]).collect();
         times.sort_by(f64::total_cmp);
         if count == 1 && nodes.contains(&from) { 0.0 } else { times[count - 1] }
     }
 
     fn wait(&self, from: usize, live: &[usize], waits: Waits) -> f64 {
-        let of = |nodes: &[usize], region| nodes.iter().copied().filter(|own| *own == region).collect::<Vec<_>>();
-        let majority_of = |region| self.nearest(from, &of(live, region), of(&self.nodes, region).len() / 2 + 1);
+        let of = |nodes: &[usize], region| {
+            nodes.iter().copied().filter(|own| *own == region).collect::<Vec<_>>()
+        };
+        let majority_of =
+            |region| self.nearest(from, &of(live, region), of(&self.nodes, region).len() / 2 + 1);
         match waits {
             Nodes(count) => self.nearest(from, live, count),
             Majority => self.nearest(from, live, self.nodes.len() / 2 + 1),
             AllLive => self.nearest(from, live, live.len()),
             LocalMajority => majority_of(from),
-            MajorityOfEachRegion => self.nodes.iter().map(|region| majority_of(*region)).fold(0.0, f64::max),
+            MajorityOfEachRegion => {
+                self.nodes.iter().map(|region| majority_of(*region)).fold(0.0, f64::max)
+            }
         }
     }
 
     fn median(&self, path: Path, clients: usize, live: &[usize], leader: Option<usize>) -> f64 {
-        let way = |region: usize| if region == clients { 0.0 } else { self.round_trips[clients][region] };
-        let nearest = |nodes: &[usize]| nodes.iter().copied().min_by(|one, other| way(*one).total_cmp(&way(*other))).unwrap();
+        let way =
+            |region: usize| if region == clients { 0.0 } else { self.round_trips[clients][region] };
+        let nearest = |nodes: &[usize]| {
+            nodes.iter().copied().min_by(|one, other| way(*one).total_cmp(&way(*other))).unwrap()
+        };
         CLIENT
             + match path {
-                Nearest(rounds, waits) => way(nearest(live)) + f64::from(rounds) * self.wait(nearest(live), live, waits),
+                Nearest(rounds, waits) => {
+                    way(nearest(live)) + f64::from(rounds) * self.wait(nearest(live), live, waits)
+                }
                 Leader(waits) => way(leader.unwrap()) + self.wait(leader.unwrap(), live, waits),
                 Follower => {
                     let mut followers = live.to_vec();
-                    followers.remove(live.iter().position(|region| Some(*region) == leader).unwrap());
+                    followers
+                        .remove(live.iter().position(|region| Some(*region) == leader).unwrap());
                     way(nearest(&followers))
                 }
             }
@@ -149,20 +193,36 @@ fn region(name: &Value) -> Option<usize> {
 }
 
 /// The number of medians that were compared, and a line for each that differs.
-fn compare(shell: &Shell, (settings, read, write): (&str, Path, Path), rng: &mut Rng) -> (usize, Vec<String>) {
+fn compare(
+    shell: &Shell,
+    (settings, read, write): (&str, Path, Path),
+    rng: &mut Rng,
+) -> (usize, Vec<String>) {
     let cluster = Cluster::draw(rng);
     let leader = REGIONS[*cluster.nodes.choose(rng).unwrap()];
-    let leader = if matches!(write, Leader(_)) { format!("--leader-in {leader}") } else { String::new() };
+    let leader =
+        if matches!(write, Leader(_)) { format!("--leader-in {leader}") } else { String::new() };
     // With many keys, no read waits for the repair of a recent write.
-    let command = format!("explain {settings} {} {leader} --keys 1000 --ops 200 --json", cluster.options(shell));
+    let command = format!(
+        "explain {settings} {} {leader} --keys 1000 --ops 200 --json",
+        cluster.options(shell)
+    );
     let arguments = command.split_whitespace().map(|word| word.replace("ANY1", "ANY 1"));
-    let answer: Value = serde_json::from_slice(&shell.command("").args(arguments).output().unwrap().stdout).expect(&command);
+    let answer: Value =
+        serde_json::from_slice(&shell.command("").args(arguments).output().unwrap().stdout)
+            .expect(&command);
     let (mut count, mut wrong) = (0, Vec::new());
     for case in answer["outages"].as_array().expect(&command) {
         let live = cluster.without(case["lost"].as_str().unwrap());
         for seen in case["medians"].as_array().unwrap() {
             for (field, path, sync) in [("read_ns", read, 0.0), ("write_ns", write, SYNC)] {
-                let expected = sync + cluster.median(path, region(&seen["clients_in"]).unwrap(), &live, region(&case["leader"]));
+                let expected = sync
+                    + cluster.median(
+                        path,
+                        region(&seen["clients_in"]).unwrap(),
+                        &live,
+                        region(&case["leader"]),
+                    );
                 let found = seen[field].as_f64().unwrap_or(f64::NAN) / 1e6;
                 count += 1;
                 if found.is_nan() || (found - expected).abs() > 2.0_f64.max(0.1 * expected) {
@@ -178,7 +238,11 @@ fn compare(shell: &Shell, (settings, read, write): (&str, Path, Path), rng: &mut
 fn every_median_follows_from_the_round_trips_to_the_nearest_quorum() {
     let (shell, mut wrong) = (Shell::new(), Vec::new());
     for system in MODELLED_SYSTEMS {
-        assert!(SETTINGS.iter().any(|(settings, ..)| settings.split(' ').next() == Some(system.name)), "{}", system.name);
+        assert!(
+            SETTINGS.iter().any(|(settings, ..)| settings.split(' ').next() == Some(system.name)),
+            "{}",
+            system.name
+        );
     }
     for settings in SETTINGS {
         let (mut rng, mut count) = (Seed(1).fork(settings.0), 0);
@@ -195,10 +259,17 @@ fn every_median_follows_from_the_round_trips_to_the_nearest_quorum() {
 #[test]
 fn a_region_that_is_down_and_the_requirement_to_survive_its_loss_never_disagree() {
     let (shell, mut rng, mut seen) = (Shell::new(), Seed(2).fork("down"), [0; 3]);
-    for (settings, _, write) in SETTINGS.iter().filter(|(settings, ..)| !settings.contains("ANY1")) {
+    for (settings, _, write) in SETTINGS.iter().filter(|(settings, ..)| !settings.contains("ANY1"))
+    {
         let cluster = Cluster::draw(&mut rng);
-        let leader = if matches!(write, Leader(_)) { format!("--leader-in {}", REGIONS[cluster.home]) } else { String::new() };
-        let has_electors = ["kafka", "ceph", "hbase", "hdfs", "postgresql", "redis"].iter().any(|name| settings.starts_with(name));
+        let leader = if matches!(write, Leader(_)) {
+            format!("--leader-in {}", REGIONS[cluster.home])
+        } else {
+            String::new()
+        };
+        let has_electors = ["kafka", "ceph", "hbase", "hdfs", "postgresql", "redis"]
+            .iter()
+            .any(|name| settings.starts_with(name));
         let command = format!(
             "explain {settings} {} {leader} {} --max-latency {}ms --percentile 50 --keys 1000 --ops 200 {}",
             cluster.options(&shell),
@@ -206,13 +277,28 @@ fn a_region_that_is_down_and_the_requirement_to_survive_its_loss_never_disagree(
             rng.random_range(100..500),
             if rng.random_bool(0.5) { "--may-lose-writes" } else { "" },
         );
-        let code = |more: &str| shell.command(&format!("{command} {more} --json")).output().unwrap().status.code().unwrap();
+        let code = |more: &str| {
+            shell
+                .command(&format!("{command} {more} --json"))
+                .output()
+                .unwrap()
+                .status
+                .code()
+                .unwrap()
+        };
         let mut regions = cluster.nodes.clone();
         regions.dedup();
-        let down: Vec<i32> = regions.iter().map(|region| code(&format!("--down {}", REGIONS[*region]))).chain([code("")]).collect();
+        let down: Vec<i32> = regions
+            .iter()
+            .map(|region| code(&format!("--down {}", REGIONS[*region])))
+            .chain([code("")])
+            .collect();
         let required = code("--lose-data-centre");
         seen[required as usize] += 1;
-        assert!(required != 0 || down.iter().all(|code| *code == 0), "{command}: {required} and {down:?}");
+        assert!(
+            required != 0 || down.iter().all(|code| *code == 0),
+            "{command}: {required} and {down:?}"
+        );
         assert_eq!(required == 1, down.contains(&1), "{command}: {required} and {down:?}");
     }
     assert!(seen[0] > 2 && seen[1] > 2, "{seen:?}");

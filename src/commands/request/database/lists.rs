@@ -101,7 +101,8 @@ impl DatabaseOptions {
         if self.leader_in.is_empty() {
             return sized;
         }
-        let led = |one: &Self, place: &String| Self { leader_in: vec![place.clone()], ..one.clone() };
+        let led =
+            |one: &Self, place: &String| Self { leader_in: vec![place.clone()], ..one.clone() };
         sized.iter().flat_map(|one| self.leader_in.iter().map(|place| led(one, place))).collect()
     }
 

@@ -144,7 +144,10 @@ impl DatabaseOptions {
     /// The one place of the leader, if any is given.
     fn leader(&self) -> Result<Option<&String>> {
         if self.leader_in.len() > 1 {
-            bail!("--leader-in {}: expected one place, or `quorate compare` for several", self.leader_in.join(","));
+            bail!(
+                "--leader-in {}: expected one place, or `quorate compare` for several",
+                self.leader_in.join(",")
+            );
         }
         Ok(self.leader_in.first())
     }
@@ -159,10 +162,13 @@ impl DatabaseOptions {
             return Ok((rf, roles));
         };
         if !roles.is_empty() {
-            bail!("--leader-in {place} renumbers the nodes that --node names; expected role=primary for one of them instead");
+            bail!(
+                "--leader-in {place} renumbers the nodes that --node names; expected role=primary for one of them instead"
+            );
         }
         regions[..=own].rotate_right(1);
-        let counts: Vec<String> = regions.iter().map(|(region, count)| format!("{region}={count}")).collect();
+        let counts: Vec<String> =
+            regions.iter().map(|(region, count)| format!("{region}={count}")).collect();
         Ok((Some(counts.join(",")), vec!["n1:role=primary".to_owned()]))
     }
 
@@ -386,7 +392,8 @@ impl DatabaseOptions {
                 "{name} does not apply to a real database; expected only --n, --read, --write, --rf, --node, --leader-in, --with and --set"
             );
         }
-        let ((rf, roles), option) = (self.real_nodes()?, if self.leader_in.is_empty() { "--node" } else { "--leader-in" });
+        let ((rf, roles), option) =
+            (self.real_nodes()?, if self.leader_in.is_empty() { "--node" } else { "--leader-in" });
         file.set_of_system("rf", "--rf", rf);
         file.set_of_system("node", option, Some(roles).filter(|all| !all.is_empty()));
         let settings = self.without_levels().of("").settings.into_iter();

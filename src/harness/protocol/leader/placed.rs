@@ -26,7 +26,8 @@ impl PlacedLeader {
 impl Value for Option<PlacedLeader> {
     fn read(&mut self, value: &toml::Value, cluster: &Cluster<'_>) -> Result<(), String> {
         let place = cluster.names.iter().position(|name| Some(name.as_str()) == value.as_str());
-        let node = place.ok_or_else(|| format!("found {value}; expected {}", list(cluster.names)))?;
+        let node =
+            place.ok_or_else(|| format!("found {value}; expected {}", list(cluster.names)))?;
         *self = Some(PlacedLeader::new(node as NodeId));
         Ok(())
     }

@@ -77,10 +77,13 @@ pub(super) fn across(config: &Configuration, levels: Levels, hazards: Hazards) -
     };
     // The nodes of a model are not those of the user, but the data centres are.
     let by_centre = |nodes: NodeSet| {
-        let counts = config.data_centres.iter().map(|zone| (zone, zone.nodes.intersection(nodes).len()));
+        let counts =
+            config.data_centres.iter().map(|zone| (zone, zone.nodes.intersection(nodes).len()));
         let parts: Vec<String> = counts
             .filter(|(_, count)| *count > 0)
-            .map(|(zone, count)| format!("{} in {}", wording::counted(count as u64, "replica"), zone.name))
+            .map(|(zone, count)| {
+                format!("{} in {}", wording::counted(count as u64, "replica"), zone.name)
+            })
             .collect();
         parts.join(" and ")
     };

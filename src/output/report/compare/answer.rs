@@ -22,10 +22,15 @@ impl ComparisonReport<'_> {
         facts.paragraph(Rank::Decides, &self.subject());
         // A gate answers with its own table.
         let (rank, outages) = (Rank::Decides.only_if(self.regressions.is_none()), self.outages());
-        facts.append_at_most(rank, outages.as_ref().map_or_default(|table| table.facts(choice.row())));
+        facts.append_at_most(
+            rank,
+            outages.as_ref().map_or_default(|table| table.facts(choice.row())),
+        );
         facts.append(self.failovers(choice.row()));
         // Those tables have the healthy cluster at one rate, or else it was not asked for.
-        let is_told = (outages.is_some() || !self.results.failovers.is_empty()) && shown == [Scenario::Healthy] && !self.plan.rates.are_several();
+        let is_told = (outages.is_some() || !self.results.failovers.is_empty())
+            && shown == [Scenario::Healthy]
+            && !self.plan.rates.are_several();
         facts.append_at_most(rank.only_if(!is_told), self.figures(shown));
         facts.append(self.regressions.map_or_default(gate::facts));
         let is_in_headline = self.regressions.is_none() && headline.exit_code() == 0;
@@ -63,7 +68,10 @@ impl ComparisonReport<'_> {
         facts.append(self.grounds());
         facts.append(outages.as_ref().map_or_default(OutageTable::assumptions));
         if let Some((site, provenance)) = outages.map(|table| table.site()).zip(self.provenance) {
-            facts.add(Rank::Background, review(site.topology(), Some(&site.links), &provenance.command));
+            facts.add(
+                Rank::Background,
+                review(site.topology(), Some(&site.links), &provenance.command),
+            );
         }
         facts.listing(Rank::Background, &self.in_full());
         facts.warn(&self.warnings());
@@ -74,11 +82,21 @@ impl ComparisonReport<'_> {
     fn subject(&self) -> String {
         let place = if self.plan.is_simulated() { "simulated" } else { "measured on" };
         let cluster = self.shared_cluster().unwrap_or_else(|| "several clusters".to_owned());
-        let load = match self.outages() {
-            Some(table) => table.subject(),
-            None => self.plan.rows.first().map_or_default(|row| self.load(row)),
-        };
-        format!("{place} {cluster}; {load}")
+        match self.outages() {
+            // The table counts the nodes.
+            Some(table) => format!(
+                "{place} {}; {}",
+                cluster
+                    .split_once(", ")
+                    .filter(|_| cluster.ends_with(" nodes"))
+                    .map_or(&*cluster, |(name, _)| name),
+                table.subject()
+            ),
+            None => format!(
+                "{place} {cluster}; {}",
+                self.plan.rows.first().map_or_default(|row| self.load(row))
+            ),
+        }
     }
 
     fn write_back(&self) -> Option<String> {

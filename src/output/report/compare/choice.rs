@@ -37,8 +37,13 @@ impl ChoiceReport<'_> {
             .demands
             .staleness
             .map(|most| format!("at most {} of reads stale", percent_as_option(most)));
-        let latency = plan.objective.map(|limit| format!("at most {} at {}", limit.latency.in_words(), percentile(limit.quantile)));
-        let downtime = plan.demands.downtime.map(|most| format!("at most {} without writes", show_duration(most)));
+        let latency = plan.objective.map(|limit| {
+            format!("at most {} at {}", limit.latency.in_words(), percentile(limit.quantile))
+        });
+        let downtime = plan
+            .demands
+            .downtime
+            .map(|most| format!("at most {} without writes", show_duration(most)));
         let limits = [latency, stale, downtime].into_iter().flatten().collect();
         let wanted = [required(&plan.requirements()), limits].concat().join("; ");
         let Some(best) = self.best() else {
@@ -91,7 +96,12 @@ impl ChoiceReport<'_> {
         if !best.reasons.is_empty() {
             facts.entry(Rank::Decides, "note", &hint);
         }
-        facts.entries(Rank::Weakens, "faults", &self.errors(best.row));
+        // A table of outages says more about faults.
+        facts.entries(
+            Rank::Weakens.only_if(!plan.has_outages() || plan.is_real()),
+            "faults",
+            &self.errors(best.row),
+        );
         facts.sentences(
             Rank::Weakens,
             "caveat",

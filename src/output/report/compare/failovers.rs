@@ -27,17 +27,30 @@ impl ComparisonReport<'_> {
             (false, None) => "",
         };
         match median_and_longest(failovers) {
-            _ if !failovers.has_resumed => format!("{}over {}", sign(limit.is_some()), short_time(failovers.waited)),
+            _ if !failovers.has_resumed => {
+                format!("{}over {}", sign(limit.is_some()), short_time(failovers.waited))
+            }
             Some([median, longest]) => {
-                format!("{}{} ({})", sign(limit.is_some_and(|limit| longest > limit)), short_time(median), short_time(longest))
+                format!(
+                    "{}{} ({})",
+                    sign(limit.is_some_and(|limit| longest > limit)),
+                    short_time(median),
+                    short_time(longest)
+                )
             }
             None => "? not timed".to_owned(),
         }
     }
 
     fn lost_in_failovers(&self, row: usize) -> String {
-        let all = || self.plan.failovers.iter().filter_map(move |kind| self.results.failovers.get(&(row, *kind)));
-        let (lost, acknowledged): (u64, u64) = (all().filter_map(|it| it.lost).sum(), all().map(|it| it.acknowledged).sum());
+        let all = || {
+            self.plan
+                .failovers
+                .iter()
+                .filter_map(move |kind| self.results.failovers.get(&(row, *kind)))
+        };
+        let (lost, acknowledged): (u64, u64) =
+            (all().filter_map(|it| it.lost).sum(), all().map(|it| it.acknowledged).sum());
         if lost == 0 && all().any(|it| it.lost.is_none() || it.downtimes.is_empty()) {
             return "unknown".to_owned();
         }
@@ -51,10 +64,13 @@ impl ComparisonReport<'_> {
         if all.is_empty() {
             return facts;
         }
-        let line = |label: String, cell: &dyn Fn(usize) -> String| [label].into_iter().chain((0..plan.rows.len()).map(cell)).collect();
+        let line = |label: String, cell: &dyn Fn(usize) -> String| {
+            [label].into_iter().chain((0..plan.rows.len()).map(cell)).collect()
+        };
         let title = |row| self.name(row) + if Some(row) == chosen { " ◀" } else { "" };
         let has_leader = all.values().all(|it| it.has_leader);
-        let mut rows: Vec<Vec<String>> = vec![line("writes stop: median (longest)".to_owned(), &title)];
+        let mut rows: Vec<Vec<String>> =
+            vec![line("writes stop: median (longest)".to_owned(), &title)];
         for kind in &plan.failovers {
             let cell = |row| all.get(&(row, *kind)).map_or("-".to_owned(), |it| self.downtime(it));
             rows.push(line(kind.in_words(has_leader), &cell));
@@ -72,11 +88,21 @@ impl ComparisonReport<'_> {
         );
         facts.add(Rank::Decides, by_setting(rows));
         for ((row, kind), failovers) in all {
-            let gap = failovers.gap.map(|gap| format!("with {}, {gap} when {}", self.name(*row), kind.in_words(failovers.has_leader)));
+            let gap = failovers.gap.map(|gap| {
+                format!(
+                    "with {}, {gap} when {}",
+                    self.name(*row),
+                    kind.in_words(failovers.has_leader)
+                )
+            });
             facts.sentences(Rank::Weakens, "not tested", &Vec::from_iter(gap));
         }
         if !has_leader {
-            facts.entry(Rank::Weakens, "note", "Where no leader is known, the nodes failed in turn.");
+            facts.entry(
+                Rank::Weakens,
+                "note",
+                "Where no leader is known, the nodes failed in turn.",
+            );
         }
         if !plan.is_real() && plan.rows.iter().any(|row| row.workload.config.has_leader()) {
             facts.sentences(Rank::Weakens, ASSUMES, &[election_timeouts(timeout)]);
@@ -87,7 +113,9 @@ impl ComparisonReport<'_> {
     /// Times are in nanoseconds.
     pub(super) fn failovers_json(&self) -> Vec<Json> {
         let one = |((row, kind), it): (&(usize, Failover), &Failovers)| {
-            let [median, longest] = median_and_longest(it).filter(|_| it.has_resumed).map_or([None; 2], |times| times.map(Some));
+            let [median, longest] = median_and_longest(it)
+                .filter(|_| it.has_resumed)
+                .map_or([None; 2], |times| times.map(Some));
             json!({
                 "name": full_name(&self.plan.rows[*row]), "condition": kind.name(), "downtimes_ns": it.downtimes,
                 "median_ns": median, "longest_ns": longest, "resumed": it.has_resumed, "has_leader": it.has_leader,

@@ -126,7 +126,8 @@ impl ComparisonReport<'_> {
                 footer { (definitions(&self.facts_of_page())) }
             }
         };
-        let style = [STYLE, OWN_STYLE, site.map_or("", |_| diagram::STYLE), &dark_style(&body.0)].concat();
+        let style =
+            [STYLE, OWN_STYLE, site.map_or("", |_| diagram::STYLE), &dark_style(&body.0)].concat();
         Head { title: "Quorate: comparison", style: &style, policy: None }.page(&body)
     }
 

@@ -38,8 +38,11 @@ impl ComparisonReport<'_> {
         let achieved = |point: &Point| {
             point.measured.throughput().map(|rate| rate.value).filter(|rate| *rate > 0.0)
         };
-        let limit =
-            self.plan.objective.and_then(|limit| limit.latency.of_both()).map(|time| time as f64 / MILLISECOND as f64);
+        let limit = self
+            .plan
+            .objective
+            .and_then(|limit| limit.latency.of_both())
+            .map(|time| time as f64 / MILLISECOND as f64);
         let latencies = points.iter().flat_map(|point| {
             FUNCTIONS.map(|(_, times)| quantile(times(&point.measured.all), share))
         });

@@ -77,7 +77,11 @@ impl ComparisonReport<'_> {
             );
         }
         for kind in &plan.failovers {
-            let text = format!("{}: a further run of each configuration, with {}", kind.name(), counted(plan.failover_count.into(), "failover"));
+            let text = format!(
+                "{}: a further run of each configuration, with {}",
+                kind.name(),
+                counted(plan.failover_count.into(), "failover")
+            );
             entry(&mut out, "failovers", &text);
         }
         entry(&mut out, "load", &self.load(row));

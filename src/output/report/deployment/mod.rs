@@ -13,9 +13,9 @@ use quorate_databases::settings::PlainStore;
 use quorate_explain::{Answers, Conclusion, Outcome, Review, caveats_of, guessed_factor};
 use quorate_harness::promise::Condition;
 use quorate_harness::support::wording::{capitalised, sentence, some_of};
-use quorate_run::answer::{Answer, Facts, Lead, Rank};
-use quorate_run::judge::Headline;
+use quorate_run::answer::{Answer, Content, Facts, Lead, Rank};
 use quorate_run::judge::gate::{self, assuming};
+use quorate_run::judge::{Headline, Mark};
 use quorate_workload::guarantee::{Requirement, Unmet, operations};
 
 use super::{Required, counted};
@@ -275,7 +275,17 @@ impl Explained<'_> {
         // One reason that the headline has is not repeated.
         let mut reasons = self.reasons();
         reasons.retain(|(_, why)| !self.headline().contains(why));
-        required.facts(&|kind| marks.get(kind), &reasons)
+        let all = required.facts(&|kind| marks.get(kind), &reasons);
+        // The table of outages shows what still holds, and a tick above it would distract from the limit that is missed.
+        let is_told = !self.outages.is_empty()
+            && !self.is_detailed
+            && marks.get(Requirement::Latency) == Mark::Violated;
+        let mut facts = Facts::default();
+        for fact in all.iter() {
+            let is_met = matches!(fact.content, Content::Requirement { mark: Mark::Holds, .. });
+            facts.add(fact.rank.only_if(!(is_told && is_met)), fact.content.clone());
+        }
+        facts
     }
 
     /// The answer of a gate that only one of two usual stores or levels passes.

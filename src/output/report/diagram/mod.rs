@@ -200,7 +200,12 @@ impl Drawn<'_> {
 pub(super) fn plain_picture(topology: &Topology) -> Picture {
     let cluster = boxes::cluster(topology, &[], &|_| Vec::new(), ROW);
     let size = (cluster.size.0 + 2.0 * MARGIN, cluster.size.1 + 2.0 * MARGIN);
-    Picture { class: "diagram", label: "The nodes of the cluster".to_owned(), size, content: moved((MARGIN, MARGIN), &cluster.content) }
+    Picture {
+        class: "diagram",
+        label: "The nodes of the cluster".to_owned(),
+        size,
+        content: moved((MARGIN, MARGIN), &cluster.content),
+    }
 }
 
 /// A text in lines of about so many characters.

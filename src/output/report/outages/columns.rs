@@ -5,7 +5,7 @@ use quorate_run::answer::Content;
 
 use crate::view::layout::{columns, in_users_words};
 
-const GAP: usize = 3;
+const GAP: usize = 2;
 /// A title is broken into lines unless it fits in so many columns, or in those of its cells.
 const TITLE: usize = 14;
 
@@ -18,7 +18,13 @@ fn lines_of(title: &str, most: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for part in title.split_inclusive(['/', ' ']) {
         match lines.last_mut() {
-            Some(line) if line.is_empty() || part == "◀" || line.chars().count() + part.trim_end().chars().count() <= most => *line += part,
+            Some(line)
+                if line.is_empty()
+                    || part == "◀"
+                    || line.chars().count() + part.trim_end().chars().count() <= most =>
+            {
+                *line += part
+            }
             _ => lines.push(part.to_owned()),
         }
     }
@@ -28,15 +34,21 @@ fn lines_of(title: &str, most: usize) -> Vec<String> {
 /// The first row has the titles.
 pub(in crate::report) fn by_setting(rows: Vec<Vec<String>>) -> Content {
     let column = |place: usize| {
-        let mut cells: Vec<String> = rows.iter().map(|row| in_users_words(&escape::line(&row[place])).into_owned()).collect();
+        let mut cells: Vec<String> = rows
+            .iter()
+            .map(|row| in_users_words(&escape::line(&row[place])).into_owned())
+            .collect();
         let title = cells.remove(0);
-        let room = if rows[0].len() == 2 || place == 0 { columns() / 2 } else { width(&cells).max(TITLE) };
+        let room =
+            if rows[0].len() == 2 || place == 0 { columns() / 2 } else { width(&cells).max(TITLE) };
         let title = lines_of(&title, room);
         (width(&title).max(width(&cells)) + GAP, title, cells)
     };
     let (first, mut parts) = (column(0), Vec::<Vec<_>>::new());
     for next in (1..rows[0].len()).map(column) {
-        let fits = |part: &&mut Vec<(usize, _, _)>| part.iter().map(|own| own.0).sum::<usize>() + next.0 <= columns() + GAP;
+        let fits = |part: &&mut Vec<(usize, _, _)>| {
+            part.iter().map(|own| own.0).sum::<usize>() + next.0 <= columns() + GAP
+        };
         match parts.last_mut().filter(fits) {
             Some(part) => part.push(next),
             None => parts.push(vec![first.clone(), next]),

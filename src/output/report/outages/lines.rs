@@ -36,12 +36,18 @@ impl Line {
 
     /// Such as "eu is lost, seen from us".
     pub(super) fn label(&self, topology: &Topology) -> String {
+        self.event(topology)
+            + &self.seen_from.as_ref().map_or_default(|region| format!(", seen from {region}"))
+    }
+
+    /// What is lost, as a clause.
+    pub(super) fn event(&self, topology: &Topology) -> String {
         let regions: Vec<&str> = self.outages.iter().map(region_of).collect();
         let mut all = topology.zones(Domain::Region).names;
         all.retain(|name| !topology.lost_regions.contains(name));
         let is_any = all.iter().all(|name| regions.contains(&&**name));
         let within = if is_any { String::new() } else { format!(" in {}", list(&regions)) };
-        let text = match self.outages[0] {
+        match self.outages[0] {
             Outage::Nothing => as_it_is(topology),
             Outage::Node { .. } => format!("a node{within} is lost"),
             Outage::Leader => "the leader is lost".to_owned(),
@@ -50,15 +56,22 @@ impl Line {
             Outage::Rack { .. } => format!("a rack{within} is lost"),
             Outage::Region(_) if is_any && all.len() > 1 => "a region is lost".to_owned(),
             Outage::Region(_) => format!("{} is lost", list(&regions)),
-        };
-        text + &self.seen_from.as_ref().map_or_default(|region| format!(", seen from {region}"))
+        }
     }
 }
 
 fn as_it_is(topology: &Topology) -> String {
-    let nodes = topology.nodes.iter().filter(|node| node.is_down && !topology.lost_regions.contains(&node.region));
-    let down: Vec<&String> = topology.lost_regions.iter().chain(nodes.map(|node| &node.name)).collect();
-    if down.is_empty() { "healthy".to_owned() } else { format!("{} {} down", some_of(&down), plural(down.len() as u64, "is", "are")) }
+    let nodes = topology
+        .nodes
+        .iter()
+        .filter(|node| node.is_down && !topology.lost_regions.contains(&node.region));
+    let down: Vec<&String> =
+        topology.lost_regions.iter().chain(nodes.map(|node| &node.name)).collect();
+    if down.is_empty() {
+        "healthy".to_owned()
+    } else {
+        format!("{} {} down", some_of(&down), plural(down.len() as u64, "is", "are"))
+    }
 }
 
 /// Takes a line for each outage, the smallest first.
@@ -67,8 +80,12 @@ pub(super) fn merged(mut lines: Vec<Line>, topology: &Topology) -> Vec<Line> {
         let Outage::Node { region } = lines[place].outages[0].clone() else { continue };
         let is_whole_region = topology.members(&region).len() == 1;
         let includes = |larger: &Line| match &larger.outages[0] {
-            Outage::Rack { region: own } => *own == region && larger.all_are(&lines[place], Outcome::is_like),
-            Outage::Region(own) => *own == region && is_whole_region && larger.all_are(&lines[place], Outcome::covers),
+            Outage::Rack { region: own } => {
+                *own == region && larger.all_are(&lines[place], Outcome::is_like)
+            }
+            Outage::Region(own) => {
+                *own == region && is_whole_region && larger.all_are(&lines[place], Outcome::covers)
+            }
             _ => false,
         };
         if let Some(larger) = lines.iter().position(includes) {

@@ -27,6 +27,31 @@ struct Setting<'s> {
     column: &'s Column,
 }
 
+impl Setting<'_> {
+    /// The only node of a region may be the leader.
+    fn cell(&self, outage: &Outage) -> Option<&Cell> {
+        let own = |outage: &Outage| self.column.cells.iter().find(|cell| cell.outage == *outage);
+        let topology = self.site.topology();
+        let has_leader = |region: &str| {
+            topology.primary().is_some_and(|node| topology.nodes[node].region == region)
+        };
+        own(outage).or_else(|| {
+            own(&Outage::Leader)
+                .filter(|_| matches!(outage, Outage::Node { region } if has_leader(region)))
+        })
+    }
+}
+
+/// What goes wrong in a line of one setting, as a clause.
+fn harm_in_words(line: &Line) -> Option<&'static str> {
+    Some(match line.outcomes[0].as_ref()?.harm? {
+        "both stop" => "reads and writes stop",
+        "may stop" => "reads or writes may stop",
+        "loses writes" | "may lose writes" => "acknowledged writes can be lost",
+        harm => harm,
+    })
+}
+
 #[derive(Debug, Clone)]
 pub struct OutageTable<'t> {
     compared: Compared<'t>,
@@ -38,9 +63,15 @@ impl<'t> OutageTable<'t> {
     /// `None` if no row has a column.
     pub fn of(compared: Compared<'t>, name: &dyn Fn(usize) -> String) -> Option<Self> {
         let setting = |(row, column): (&usize, &'t Column)| {
-            Some(Setting { row: *row, name: name(*row), site: compared.plan.rows[*row].site.as_deref()?, column })
+            Some(Setting {
+                row: *row,
+                name: name(*row),
+                site: compared.plan.rows[*row].site.as_deref()?,
+                column,
+            })
         };
-        let settings: Vec<Setting<'_>> = compared.results.outages.iter().filter_map(setting).collect();
+        let settings: Vec<Setting<'_>> =
+            compared.results.outages.iter().filter_map(setting).collect();
         (!settings.is_empty()).then_some(Self { compared, settings })
     }
 
@@ -55,11 +86,17 @@ impl<'t> OutageTable<'t> {
             outages.extend((!outages.contains(&&cell.outage)).then_some(&cell.outage));
         }
         let line = |outage: &Outage| {
-            let cells = settings.iter().map(|it| it.column.cells.iter().find(|cell| cell.outage == *outage));
-            let outcome = |(it, cell): (&Setting<'_>, Option<&Cell>)| Some(Outcome::of(plan, it.site, it.column, cell?, needs_durability));
+            let cells = settings.iter().map(|it| it.cell(outage));
+            let outcome = |(it, cell): (&Setting<'_>, Option<&Cell>)| {
+                Some(Outcome::of(plan, it.site, it.column, cell?, needs_durability))
+            };
             Line {
                 outages: vec![outage.clone()],
-                seen_from: cells.clone().flatten().flat_map(|cell| &cell.cases).find_map(|case| case.seen_from.clone()),
+                seen_from: cells
+                    .clone()
+                    .flatten()
+                    .flat_map(|cell| &cell.cases)
+                    .find_map(|case| case.seen_from.clone()),
                 outcomes: settings.iter().zip(cells).map(outcome).collect(),
                 includes_nodes: false,
             }
@@ -68,18 +105,34 @@ impl<'t> OutageTable<'t> {
     }
 
     fn is_timed(&self) -> bool {
-        self.settings.iter().flat_map(|it| &it.column.cells).flat_map(|cell| &cell.cases).any(|case| case.figures.is_some())
+        self.settings
+            .iter()
+            .flat_map(|it| &it.column.cells)
+            .flat_map(|cell| &cell.cases)
+            .any(|case| case.figures.is_some())
     }
 
     /// The nodes and the clients, and their load if anything was timed.
     pub fn subject(&self) -> String {
         let Setting { row, site, column, .. } = &self.settings[0];
         let topology = site.topology();
-        let zones = [Domain::Region, Domain::Rack].into_iter().map(|domain| (topology.zones(domain).names.len(), domain));
-        let zones = zones.filter(|(count, _)| *count > 1).map(|(count, domain)| format!(" in {}", counted(count as u64, domain.name()))).next();
-        let is_shared = self.settings.iter().all(|other| other.site.topology().nodes.len() == topology.nodes.len());
-        let mut parts = Vec::from_iter(is_shared.then(|| counted(topology.nodes.len() as u64, "node") + &zones.unwrap_or_default()));
-        let is_spread = (0..topology.nodes.len()).any(|node| site.links.zone(node) != site.links.zone(0));
+        let zones = [Domain::Region, Domain::Rack]
+            .into_iter()
+            .map(|domain| (topology.zones(domain).names.len(), domain));
+        let zones = zones
+            .filter(|(count, _)| *count > 1)
+            .map(|(count, domain)| format!(" in {}", counted(count as u64, domain.name())))
+            .next();
+        let is_shared = self
+            .settings
+            .iter()
+            .all(|other| other.site.topology().nodes.len() == topology.nodes.len());
+        let mut parts =
+            Vec::from_iter(is_shared.then(|| {
+                counted(topology.nodes.len() as u64, "node") + &zones.unwrap_or_default()
+            }));
+        let is_spread =
+            (0..topology.nodes.len()).any(|node| site.links.zone(node) != site.links.zone(0));
         parts.extend(match clients_in(&site.deployment, &site.question) {
             Some(zone) => Some(format!("clients in {zone}")),
             None => is_spread.then(|| "clients everywhere".to_owned()),
@@ -95,7 +148,9 @@ impl<'t> OutageTable<'t> {
         let share = column.stale();
         match share.filter(|share| share.value > 0.0) {
             None if column.is_fresh_within_regions => "across regions".to_owned(),
-            None if share.is_none() && !column.condition.forbids(Anomaly::StaleRead) => "possible".to_owned(),
+            None if share.is_none() && !column.condition.forbids(Anomaly::StaleRead) => {
+                "possible".to_owned()
+            }
             _ => share_of_stale(share, column.condition),
         }
     }
@@ -109,18 +164,27 @@ impl<'t> OutageTable<'t> {
             None => "median read / write, ms".to_owned(),
         };
         let row = |label: String, cells: Vec<String>| [vec![label], cells].concat();
-        let title = |it: &Setting<'_>| if Some(it.row) == chosen { format!("{} ◀", it.name) } else { it.name.clone() };
+        let title = |it: &Setting<'_>| {
+            if Some(it.row) == chosen { format!("{} ◀", it.name) } else { it.name.clone() }
+        };
         let mut rows = vec![row(corner, self.settings.iter().map(title).collect())];
         for line in &lines {
-            let cells = line.outcomes.iter().map(|outcome| outcome.as_ref().map_or("-".to_owned(), Outcome::text));
+            let cells = line
+                .outcomes
+                .iter()
+                .map(|outcome| outcome.as_ref().map_or("-".to_owned(), Outcome::text));
             rows.push(row(line.label(topology), cells.collect()));
         }
-        let stale: Vec<String> = self.settings.iter().map(|it| Self::stale_reads(it.column)).collect();
-        let mut legend = Vec::from_iter(stale.iter().any(|text| text.starts_with('<')).then_some(UPPER_BOUND));
+        let stale: Vec<String> =
+            self.settings.iter().map(|it| Self::stale_reads(it.column)).collect();
+        let mut legend =
+            Vec::from_iter(stale.iter().any(|text| text.starts_with('<')).then_some(UPPER_BOUND));
         rows.push(row("stale reads".to_owned(), stale));
         let outcomes = || lines.iter().flat_map(|line| line.outcomes.iter().flatten());
         if outcomes().any(Outcome::has_range) {
-            legend.push("A range covers the places of the clients, of the leader and of the lost nodes.");
+            legend.push(
+                "A range covers the places of the clients, of the leader and of the lost nodes.",
+            );
         }
         if self.is_timed() && outcomes().any(|outcome| outcome.text() == "works") {
             legend.push(if self.compared.plan.is_simulated() {
@@ -144,10 +208,20 @@ impl<'t> OutageTable<'t> {
             all.push("regions are 20 ms apart; --latencies gives the real round trips".to_owned());
         }
         if let Some(it) = self.settings.iter().find(|it| it.column.open_places.len() > 1) {
-            all.push(format!("the leader may be in {}; --leader-in names its place", list(&it.column.open_places)));
+            all.push(format!(
+                "the leader may be in {}; --leader-in names its place",
+                list(&it.column.open_places)
+            ));
         }
-        if let Some(electors) = self.settings.iter().find_map(|it| it.column.unplaced_electors).filter(|_| self.site().topology().has_zones()) {
-            all.push(format!("a majority of the {electors} stays up, which takes three zones; --controllers places them"));
+        if let Some(electors) = self
+            .settings
+            .iter()
+            .find_map(|it| it.column.unplaced_electors)
+            .filter(|_| self.site().topology().has_zones())
+        {
+            all.push(format!(
+                "a majority of the {electors} stays up; --controllers says where they are"
+            ));
         }
         let mut facts = Facts::default();
         facts.sentences(Rank::Weakens, ASSUMES, &all);
@@ -165,9 +239,16 @@ impl<'t> OutageTable<'t> {
             Some([most(0)?, most(1)?])
         };
         let named = column.cells[1..].iter().filter(|cell| cell.is_named);
-        let all = named.flat_map(|cell| cell.cases.iter().filter_map(move |case| Some((times(case)?, cell, case))));
+        let all = named.flat_map(|cell| {
+            cell.cases.iter().filter_map(move |case| Some((times(case)?, cell, case)))
+        });
         let ([read, write], cell, case) = all.max_by_key(|([read, write], ..)| read + write)?;
-        Some(format!("{}reads take {} ms, writes {} ms", case.circumstances(&cell.outage), in_millis(read), in_millis(write)))
+        Some(format!(
+            "{}reads take {} ms, writes {} ms",
+            case.circumstances(&cell.outage),
+            in_millis(read),
+            in_millis(write)
+        ))
     }
 
     /// The outage that rules out a faster setting, the worst one for the winner, and what that does not survive.
@@ -175,28 +256,40 @@ impl<'t> OutageTable<'t> {
         let mut facts = Facts::default();
         let Some(winner) = self.settings.iter().find(|it| it.row == row) else { return facts };
         let topology = winner.site.topology();
-        let is_faster = |other: &&Setting<'_>| other.column.wait().zip(winner.column.wait()).is_some_and(|(other, own)| other.high < own.low);
+        let is_faster = |other: &&Setting<'_>| {
+            other
+                .column
+                .wait()
+                .zip(winner.column.wait())
+                .is_some_and(|(other, own)| other.high < own.low)
+        };
         let ruled_out = |other: &Setting<'_>| {
             self.lines_of(std::slice::from_ref(other)).into_iter().skip(1).find_map(|line| {
-                let outcome = line.outcomes[0].as_ref().filter(|outcome| outcome.within == Within::No)?;
-                let harm = outcome.harm.map_or("misses a limit".to_owned(), |harm| format!("fails ({harm})"));
-                Some(format!("{} is faster, but {harm} if {}.", other.name, line.label(topology)))
+                line.outcomes[0].as_ref().filter(|outcome| outcome.within == Within::No)?;
+                let harm = harm_in_words(&line).unwrap_or("it misses a limit");
+                Some(format!("{} is faster. But if {}, {harm}.", other.name, line.event(topology)))
             })
         };
-        facts.entry(Rank::Decides, "decides", &self.settings.iter().filter(is_faster).find_map(ruled_out).unwrap_or_default());
+        facts.entry(
+            Rank::Decides,
+            "decides",
+            &self.settings.iter().filter(is_faster).find_map(ruled_out).unwrap_or_default(),
+        );
         let has_outages = winner.column.cells[1..].iter().any(|cell| cell.is_named);
-        facts.sentences(Rank::Decides, "worst", &Vec::from_iter(Self::slowest(winner.column).filter(|_| has_outages)));
+        facts.sentences(
+            Rank::Decides,
+            "worst",
+            &Vec::from_iter(Self::slowest(winner.column).filter(|_| has_outages)),
+        );
         let gives_up = |line: &Line| {
-            let harm = match line.outcomes[0].as_ref()?.harm? {
-                "both stop" => "reads and writes stop",
-                "may stop" => "reads or writes may stop",
-                "loses writes" | "may lose writes" => "acknowledged writes can be lost",
-                harm => harm,
-            };
-            Some(sentence(&format!("if {}, {harm}", line.label(topology).split(", seen from").next()?)))
+            Some(sentence(&format!("if {}, {}", line.event(topology), harm_in_words(line)?)))
         };
         let lines = self.lines_of(std::slice::from_ref(winner));
-        facts.entries(Rank::Weakens, "gives up", &lines[1..].iter().filter_map(gives_up).collect::<Vec<_>>());
+        facts.entries(
+            Rank::Weakens,
+            "gives up",
+            &lines[1..].iter().filter_map(gives_up).collect::<Vec<_>>(),
+        );
         facts
     }
 

@@ -37,10 +37,20 @@ fn range(all: impl Iterator<Item = Nanos> + Clone) -> Option<[Nanos; 2]> {
 }
 
 impl Outcome {
-    pub(super) fn of(plan: &Benchmark, site: &Site, column: &Column, cell: &Cell, needs_durability: bool) -> Self {
+    pub(super) fn of(
+        plan: &Benchmark,
+        site: &Site,
+        column: &Column,
+        cell: &Cell,
+        needs_durability: bool,
+    ) -> Self {
         // `No` if it happens wherever the leader is, and `Unknown` if that decides.
         let happens = |is_bad: &dyn Fn(&Case) -> bool| {
-            let is_bad_under = |case: &Case| cell.cases.iter().any(|other| other.first_leader == case.first_leader && is_bad(other));
+            let is_bad_under = |case: &Case| {
+                cell.cases
+                    .iter()
+                    .any(|other| other.first_leader == case.first_leader && is_bad(other))
+            };
             match (cell.cases.iter().any(is_bad), cell.cases.iter().all(is_bad_under)) {
                 (false, _) => Within::Yes,
                 (true, false) => Within::Unknown,
@@ -52,8 +62,13 @@ impl Outcome {
             Outage::Region(_) => Some(Domain::Region),
             _ => None,
         };
-        let zones = domain.filter(|_| column.unplaced_electors.is_some()).map(|domain| site.topology().zones(domain).names.len());
-        let (reads, writes) = (happens(&|case| !case.effect.service.reads), happens(&|case| !case.effect.service.writes));
+        let zones = domain
+            .filter(|_| column.unplaced_electors.is_some())
+            .map(|domain| site.topology().zones(domain).names.len());
+        let (reads, writes) = (
+            happens(&|case| !case.effect.service.reads),
+            happens(&|case| !case.effect.service.writes),
+        );
         let loses = happens(&|case| case.effect.loses_data);
         let (harm, within) = match (reads, writes, loses) {
             (Within::No, Within::No, _) => (Some("both stop"), Within::No),
@@ -61,8 +76,12 @@ impl Outcome {
             (Within::No, ..) => (Some("reads stop"), Within::No),
             _ if zones == Some(2) => (Some("may stop"), Within::No),
             (Within::Unknown, ..) | (_, Within::Unknown, _) => (Some("may stop"), Within::Unknown),
-            (.., Within::No) => (Some("loses writes"), if needs_durability { loses } else { Within::Yes }),
-            (.., Within::Unknown) => (Some("may lose writes"), if needs_durability { loses } else { Within::Yes }),
+            (.., Within::No) => {
+                (Some("loses writes"), if needs_durability { loses } else { Within::Yes })
+            }
+            (.., Within::Unknown) => {
+                (Some("may lose writes"), if needs_durability { loses } else { Within::Yes })
+            }
             _ => (None, Within::Yes),
         };
         let is_harm_marked = cell.is_required && within != Within::Yes;
@@ -70,15 +89,28 @@ impl Outcome {
         let figures = cell.cases.iter().filter_map(|case| case.figures.as_ref());
         let limit = |of: &dyn Fn(&Case) -> Option<Within>| {
             let open = cell.cases.iter().any(|case| of(case) == Some(Within::Unknown));
-            let within = happens(&|case| of(case) == Some(Within::No)).max(if open { Within::Unknown } else { Within::Yes });
+            let within = happens(&|case| of(case) == Some(Within::No)).max(if open {
+                Within::Unknown
+            } else {
+                Within::Yes
+            });
             if cell.is_named { within } else { Within::Yes }
         };
-        let (is_fast, is_fresh) = (limit(&|case| case.figures.as_ref()?.is_fast), limit(&|case| case.figures.as_ref()?.is_fresh));
+        let (is_fast, is_fresh) = (
+            limit(&|case| case.figures.as_ref()?.is_fast),
+            limit(&|case| case.figures.as_ref()?.is_fresh),
+        );
         let times = |kind: usize| match plan.objective {
             Some(_) => range(figures.clone().filter_map(|figures| figures.tails[kind])),
-            None => range(figures.clone().flat_map(|figures| &figures.medians).filter_map(|(_, times)| times[kind])),
+            None => range(
+                figures
+                    .clone()
+                    .flat_map(|figures| &figures.medians)
+                    .filter_map(|(_, times)| times[kind]),
+            ),
         };
-        let stale = figures.clone().filter_map(|figures| Some(figures.stale?.value)).reduce(f64::max);
+        let stale =
+            figures.clone().filter_map(|figures| Some(figures.stale?.value)).reduce(f64::max);
         Self {
             harm,
             within: is_fast.max(is_fresh).max(if cell.is_required { of_rule } else { Within::Yes }),
@@ -101,7 +133,9 @@ impl Outcome {
 
     /// Whether another outage does nothing that this one does not.
     pub(super) fn covers(&self, other: &Self) -> bool {
-        let is_as_slow = |([_, own], [_, others]): ([Nanos; 2], [Nanos; 2])| own >= others || are_alike(own, others);
+        let is_as_slow = |([_, own], [_, others]): ([Nanos; 2], [Nanos; 2])| {
+            own >= others || are_alike(own, others)
+        };
         other.harm.is_none_or(|harm| Some(harm) == self.harm)
             && self.within >= other.within
             && self.ends().into_iter().zip(other.ends()).all(is_as_slow)
@@ -122,8 +156,12 @@ impl Outcome {
 
     pub(super) fn text(&self) -> String {
         let times = self.times().filter(|_| !self.is_harm_marked).map(|times| times.join(" / "));
-        let stale = self.stale.filter(|_| !self.is_harm_marked).map(|share| format!("{} stale", percent_in_table(share)));
-        let parts: Vec<String> = [times, self.harm.map(str::to_owned), stale].into_iter().flatten().collect();
+        let stale = self
+            .stale
+            .filter(|_| !self.is_harm_marked)
+            .map(|share| format!("{} stale", percent_in_table(share)));
+        let parts: Vec<String> =
+            [times, self.harm.map(str::to_owned), stale].into_iter().flatten().collect();
         let sign = match self.within {
             Within::Yes => "",
             Within::Unknown => "? ",

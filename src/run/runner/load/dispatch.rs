@@ -162,7 +162,8 @@ pub(super) fn dispatch(
         if batch.has_faults && runner.inject(now)? {
             continue;
         }
-        if clients.acks.as_mut().is_some_and(|acks| acks.is_enough(now, runner.world.is_applying())) {
+        if clients.acks.as_mut().is_some_and(|acks| acks.is_enough(now, runner.world.is_applying()))
+        {
             next = batch.arrivals.len();
         }
         while let Some(arrival) = batch.arrivals.get(next).filter(|one| start + one.due <= now) {

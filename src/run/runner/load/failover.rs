@@ -60,7 +60,9 @@ impl Failover {
         let others = NodeSet::first(n).without(victim);
         let change = match self {
             Self::Killed => FaultAction::Kill { nodes: vec![victim], lose_unsynced: false },
-            Self::CutOff => FaultAction::Cut(others.iter().flat_map(|other| [(other, victim), (victim, other)]).collect()),
+            Self::CutOff => FaultAction::Cut(
+                others.iter().flat_map(|other| [(other, victim), (victim, other)]).collect(),
+            ),
         };
         Fault::of(self.fault(), change)
     }
@@ -139,8 +141,19 @@ struct Stream<'l> {
 
 impl Stream<'_> {
     /// Writes until other nodes than the victim have taken writes for a while.
-    fn write(&mut self, runner: &mut Runner<'_, impl AnyWorld>, victim: Option<NodeId>, watch: Watch<'_>) -> Result<Acks, RunError> {
-        let (timeout, n, shards) = (runner.workload.sim.timeout, runner.workload.config.n, self.clients.routes.shards());
+    fn write(
+        &mut self,
+        runner: &mut Runner<'_, impl AnyWorld>,
+        victim: Option<NodeId>,
+        watch: Watch<'_>,
+    ) -> Result<Acks, RunError> {
+        let (timeout, n, shards) =
+            (runner.workload.sim.timeout, runner.workload.config.n, self.clients.routes.shards());
+        // A search has sent the clients to any node.
+        (0..n)
+            .cycle()
+            .zip(&mut runner.clients.workers)
+            .for_each(|(node, worker)| worker.node = node);
         let (first, keys) = (self.sent.next_multiple_of(shards), self.clients.keys());
         let write = |place: u32| Arrival {
             due: (f64::from(place) * SECOND as f64 / self.rate) as Nanos,
@@ -148,7 +161,8 @@ impl Stream<'_> {
             function: Function::Write,
             turn: ((place / shards) % u32::from(n)) as u16,
         };
-        let arrivals: Vec<Arrival> = (0..).map(write).take_while(|write| write.due < WAIT_MOST * timeout).collect();
+        let arrivals: Vec<Arrival> =
+            (0..).map(write).take_while(|write| write.due < WAIT_MOST * timeout).collect();
         let acks = Acks {
             shards: vec![(runner.world.now(), None); shards as usize],
             longest: 0,
@@ -160,13 +174,23 @@ impl Stream<'_> {
         self.clients.acks = Some(acks.clone());
         let batch = super::Batch { limit: WAIT_MOST * timeout, ..unmeasured(&arrivals, None) };
         let served = dispatch(runner, &mut self.clients, batch, watch)?;
-        self.sent = first + served.iter().rposition(|one| one.ended != Ended::Unsent).map_or(0, |last| last as u32 + 1);
+        self.sent = first
+            + served
+                .iter()
+                .rposition(|one| one.ended != Ended::Unsent)
+                .map_or(0, |last| last as u32 + 1);
         Ok(self.clients.acks.take().unwrap_or(acks))
     }
 
     /// Heals a fault, and returns whether as many nodes take writes again as did at first. A replaced leader that still takes
     /// them would hide the next downtime.
-    fn recover(&mut self, runner: &mut Runner<'_, impl AnyWorld>, fault: &Fault, writers: usize, watch: Watch<'_>) -> Result<bool, RunError> {
+    fn recover(
+        &mut self,
+        runner: &mut Runner<'_, impl AnyWorld>,
+        fault: &Fault,
+        writers: usize,
+        watch: Watch<'_>,
+    ) -> Result<bool, RunError> {
         fault.undo().map_or(Ok(()), |end| runner.apply(&end))?;
         if let Some(servers) = runner.world.servers() {
             servers.expect_ready();
@@ -197,9 +221,16 @@ pub fn time_failovers(
 ) -> Result<(Run, Failovers), RunError> {
     let (n, waited) = (workload.config.n, WAIT_MOST * workload.sim.timeout);
     // A failover and its recovery take at most four waits.
-    let keys = (4.0 * f64::from(repeats.count) * repeats.rate * waited as f64 / SECOND as f64) as u32;
-    let arrivals = Arrivals { all: Vec::new(), warm_up: 0, window: 0..0, keys: keys.clamp(1, 1 << 24) };
-    let unused = Load { arrivals, first_key: load.first_key + load.arrivals.keys, routing: load.routing.clone(), ..*load };
+    let keys =
+        (4.0 * f64::from(repeats.count) * repeats.rate * waited as f64 / SECOND as f64) as u32;
+    let arrivals =
+        Arrivals { all: Vec::new(), warm_up: 0, window: 0..0, keys: keys.clamp(1, 1 << 24) };
+    let unused = Load {
+        arrivals,
+        first_key: load.first_key + load.arrivals.keys,
+        routing: load.routing.clone(),
+        ..*load
+    };
     let mut runner = Runner::new(workload, seed, world, Recorder::new(None));
     let mut clients = Dispatcher::new(load, workload.clients.count, n);
     connect(&mut runner, &mut clients, load, watch)?;
@@ -209,12 +240,21 @@ pub fn time_failovers(
         write_keys(&mut runner, &mut clients, load, watch)?;
     }
     let mut stream = Stream { clients, rate: repeats.rate, sent: 0 };
-    let mut all = Failovers { downtimes: Vec::new(), has_resumed: true, waited, has_leader: true, acknowledged: 0, lost: Some(0), gap: None };
+    let mut all = Failovers {
+        downtimes: Vec::new(),
+        has_resumed: true,
+        waited,
+        has_leader: true,
+        acknowledged: 0,
+        lost: Some(0),
+        gap: None,
+    };
     for turn in 0..repeats.count {
         stream.clients.acknowledged = Some(Missing::new());
         let calm = stream.write(&mut runner, None, watch)?;
         if !calm.has_resumed() {
-            all.gap = Some("no write succeeded even before the fault, so nothing shows what happens");
+            all.gap =
+                Some("no write succeeded even before the fault, so nothing shows what happens");
             break;
         }
         let leader = runner.world.any_leader();
@@ -234,10 +274,15 @@ pub fn time_failovers(
         let mut lost = search(&mut runner, &mut missing, NodeSet::first(n).without(victim), watch)?;
         let has_recovered = stream.recover(&mut runner, &fault, calm.writers.len(), watch)?;
         if leader.is_none() {
-            lost = search(&mut runner, &mut missing, NodeSet::first(n), watch)?.filter(|count| has_recovered || *count == 0);
+            lost = search(&mut runner, &mut missing, NodeSet::first(n), watch)?
+                .filter(|count| has_recovered || *count == 0);
         }
         // A loss stays one, whatever later searches leave open.
-        all.lost = all.lost.zip(lost).map(|(before, now)| before + now).or(all.lost.max(lost).filter(|count| *count > 0));
+        all.lost = all
+            .lost
+            .zip(lost)
+            .map(|(before, now)| before + now)
+            .or(all.lost.max(lost).filter(|count| *count > 0));
         if !has_recovered {
             all.gap = Some("the cluster did not recover in full");
             break;

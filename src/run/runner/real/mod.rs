@@ -335,7 +335,10 @@ pub(super) fn note_fault(runner: &mut Runner<'_, impl AnyWorld>, fault: &Fault, 
         if changed {
             seen.add_fault(fault, &fault.to_datum(&workload.node_names), now);
         }
-        seen.excuse(runner.faults.connected_nodes(workload.config.n) < workload.nodes_that_must_serve(), now);
+        seen.excuse(
+            runner.faults.connected_nodes(workload.config.n) < workload.nodes_that_must_serve(),
+            now,
+        );
     }
     if !changed && !fault.is_end && service.has_real_nodes {
         *service.void.entry(fault.kind.name).or_default() += 1;

@@ -146,7 +146,8 @@ pub(crate) fn prolong(runner: &mut Runner<'_, impl AnyWorld>, now: Nanos) -> boo
         && runner.evidence.has_succeeded();
     // A first fault that stops the whole cluster would leave the run no operation after it.
     let n = runner.workload.config.n;
-    let is_stopped = runner.real.pacing.is_some_and(|pacing| pacing.healed_at == 0) && runner.faults.connected_nodes(n) == 0;
+    let is_stopped = runner.real.pacing.is_some_and(|pacing| pacing.healed_at == 0)
+        && runner.faults.connected_nodes(n) == 0;
     let has_turn_left = runner.nemesis.has_turn_left()
         || is_stopped
         || ends_turns

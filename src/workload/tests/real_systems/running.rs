@@ -38,7 +38,8 @@ fn a_stored_workload_keeps_its_helpers() {
 
 #[test]
 fn a_stored_workload_has_the_location_of_its_cluster_but_no_addresses_or_commands_from_there() {
-    let text = "[system]\nkill = 'own'\n[require]\nmax_downtime = '5s'\n[[nemesis]]\nfault = 'delete-pod'";
+    let text =
+        "[system]\nkill = 'own'\n[require]\nmax_downtime = '5s'\n[[nemesis]]\nfault = 'delete-pod'";
     let mut file = File::parse("w.toml".as_ref(), text).unwrap();
     let location =
         Location::Kubernetes { pods: "shop/etcd".to_owned(), context: Some("test".to_owned()) };
