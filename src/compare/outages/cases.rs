@@ -188,7 +188,10 @@ impl Survey<'_> {
         }
         let leaders = match first.filter(|node| !remains.is_down[*node]) {
             _ if !has_leader => {
-                return vec![Case { visits: self.visits(remains.as_it_is(), &homes, None), ..case }];
+                return vec![Case {
+                    visits: self.visits(remains.as_it_is(), &homes, None),
+                    ..case
+                }];
             }
             Some(leader) => vec![leader],
             None => site.one_of_each_place(remains.live()),

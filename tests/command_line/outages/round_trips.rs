@@ -95,12 +95,12 @@ impl Cluster {
         let nodes = (0..regions).flat_map(|region| vec![region; rng.random_range(1..=2)]).collect();
         // On a plane, no detour is shorter than the direct way.
         let places: Vec<[f64; 2]> =
-            (0..4).map(|_| [0; 2].map(|_| rng.random_range(0.0..160.0))).collect();
+            (0..4).map(|_| [0; 2].map(|_| rng.random_range(0.0..120.0))).collect();
         let round_trips = std::array::from_fn(|one| {
             std::array::from_fn(|other| match [places[one], places[other]] {
                 _ if one == other => WITHIN,
                 [[x, y], [other_x, other_y]] => {
-                    (15.0 + libm::hypot(x - other_x, y - other_y)).round()
+                    (15.0 + f64::abs(x - other_x) + f64::abs(y - other_y)).round()
                 }
             })
         });
