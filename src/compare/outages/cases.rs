@@ -8,13 +8,15 @@ use quorate_databases::topology::{Effect, Layout, Lost, Outage, Placement, SETS_
 use quorate_harness::protocol::Setting;
 use quorate_workload::guarantee::{Requirements, clients_in, guarantee_for, with_layout};
 
-use super::figures::{Source, Visit};
+use super::figures::{Route, Source, Visit};
 use super::scene::{Remains, Scene};
 use super::{Case, Cell, Column, Site};
 use crate::{Benchmark, Row, Scenario};
 
 /// Up to so many nodes, every set of them is tried. Settings may name single ones, such as standbys.
 const FEW_NODES: usize = 9;
+
+const ANYWHERE: [Route; 2] = [Route::Anywhere; 2];
 
 /// Finds the cases of one row, and the scenes that time them.
 struct Survey<'s> {
@@ -173,7 +175,7 @@ impl Survey<'_> {
         }
         if !self.plan.is_simulated() {
             let source = self.on_real_nodes(remains, cell, &homes);
-            let visit = |home| Some(Visit { home, source: source?, reads_not_at: None });
+            let visit = |home| Some(Visit { home, source: source?, routes: ANYWHERE });
             return vec![Case { visits: homes.into_iter().filter_map(visit).collect(), ..case }];
         }
         let behaviour = &self.choice.system.behaviour;
@@ -182,14 +184,14 @@ impl Survey<'_> {
             let mut visits = Vec::new();
             for home in homes {
                 let Some(leader) = site.nearest(home, &remains.live()) else { continue };
-                visits.extend(self.visits(remains.led_by(leader, layout, true), &[home], None));
+                visits.extend(self.visits(remains.led_by(leader, layout, true), &[home], ANYWHERE));
             }
             return vec![Case { visits, ..case }];
         }
         let leaders = match first.filter(|node| !remains.is_down[*node]) {
             _ if !has_leader => {
                 return vec![Case {
-                    visits: self.visits(remains.as_it_is(), &homes, None),
+                    visits: self.visits(remains.as_it_is(), &homes, ANYWHERE),
                     ..case
                 }];
             }
@@ -199,22 +201,27 @@ impl Survey<'_> {
         if leaders.is_empty() {
             return vec![case];
         }
-        let avoids_leader =
-            (behaviour.reads_avoid_leader)(self.choice) && self.row.workload.config.reads_locally();
         let led_by = |leader: usize| {
-            let is_beside =
-                |node: &usize| *node != leader && site.links.zone(*node) == site.links.zone(leader);
-            let live = remains.live();
-            let is_alone = live.len() > 1 && !live.iter().any(is_beside);
-            let visits = self.visits(
-                remains.led_by(leader, layout, false),
-                &homes,
-                (avoids_leader && is_alone).then_some(leader),
-            );
+            let routes = [self.route_of_reads(leader, &remains.live()), Route::To(leader)];
+            let scene = remains.led_by(leader, layout, behaviour.waits_for_all);
+            let visits = self.visits(scene, &homes, routes);
             let place = Some(site.place_of(leader).to_owned()).filter(|place| !place.is_empty());
             Case { leader: place, has_new_leader: Some(leader) != first, visits, ..case.clone() }
         };
         leaders.into_iter().map(led_by).collect()
+    }
+
+    fn route_of_reads(&self, leader: usize, live: &[usize]) -> Route {
+        let zone = |node: usize| self.site.links.zone(node);
+        let is_beside = |node: &usize| *node != leader && zone(*node) == zone(leader);
+        let is_alone = live.len() > 1 && !live.iter().any(is_beside);
+        if !self.row.workload.config.reads_locally() {
+            Route::To(leader)
+        } else if is_alone && (self.choice.system.behaviour.reads_avoid_leader)(self.choice) {
+            Route::Around(leader)
+        } else {
+            Route::Anywhere
+        }
     }
 
     /// A node beside each group of clients, and the region that they have moved to if theirs is lost.
@@ -261,30 +268,25 @@ impl Survey<'_> {
             _ if is_existing || !cell.is_named => None,
             // Only a run shows which nodes take writes.
             _ if self.site.has_leader() => Some(self.remember(remains.as_it_is())),
-            _ => Some(self.visits(remains.as_it_is(), homes, None).first()?.source),
+            _ => Some(self.visits(remains.as_it_is(), homes, ANYWHERE).first()?.source),
         }
     }
 
     /// Leaves a scene the zones that these clients use, which are the nearest ones.
-    fn visits(
-        &mut self,
-        mut scene: Scene,
-        homes: &[usize],
-        reads_not_at: Option<usize>,
-    ) -> Vec<Visit> {
+    fn visits(&mut self, mut scene: Scene, homes: &[usize], routes: [Route; 2]) -> Vec<Visit> {
         let site = self.site;
         let all: Vec<usize> =
             scene.zones.iter().filter_map(|zone| site.links.node_in(&zone.name)).collect();
-        let mut others = all.clone();
-        others.retain(|node| {
-            reads_not_at.is_none_or(|leader| site.links.zone(leader) != site.links.zone(*node))
+        let allowed = routes.map(|route| {
+            let is_allowed = |node: &usize| route.allows(site.links.zone(*node), site);
+            all.iter().copied().filter(is_allowed).collect::<Vec<_>>()
         });
         let used =
-            homes.iter().flat_map(|home| [site.nearest(*home, &all), site.nearest(*home, &others)]);
+            homes.iter().flat_map(|home| allowed.iter().map(|nodes| site.nearest(*home, nodes)));
         let used: BTreeSet<&str> = used.flatten().map(|node| site.links.zone(node)).collect();
         scene.zones.retain(|zone| used.contains(&*zone.name));
         let source = self.remember(scene);
-        homes.iter().map(|home| Visit { home: *home, source, reads_not_at }).collect()
+        homes.iter().map(|home| Visit { home: *home, source, routes }).collect()
     }
 
     fn remember(&mut self, scene: Scene) -> Source {

@@ -21,8 +21,28 @@ pub(super) enum Source {
 pub(super) struct Visit {
     pub(super) home: usize,
     pub(super) source: Source,
-    /// A leader that reads avoid, if it is alone in its zone.
-    pub(super) reads_not_at: Option<usize>,
+    /// Of reads and of writes.
+    pub(super) routes: [Route; 2],
+}
+
+/// The zones that may serve an operation.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Route {
+    Anywhere,
+    /// That of this leader.
+    To(usize),
+    /// All but that of a leader that reads avoid, and that is alone in it.
+    Around(usize),
+}
+
+impl Route {
+    pub(super) fn allows(self, zone: &str, site: &Site) -> bool {
+        match self {
+            Self::Anywhere => true,
+            Self::To(leader) => site.links.zone(leader) == zone,
+            Self::Around(leader) => site.links.zone(leader) != zone,
+        }
+    }
 }
 
 /// Each pair is for reads and for writes. A time is `None` if no such operation succeeded.
@@ -49,10 +69,8 @@ pub(super) type Served<'s> = &'s dyn Fn(Source) -> Vec<(&'s str, &'s ClientStats
 impl Visit {
     fn seen(self, site: &Site, served: Served<'_>) -> Option<ClientStats> {
         let all = served(self.source);
-        let nearest = |of: Of, avoided: Option<usize>| {
-            let allowed = all
-                .iter()
-                .filter(|(zone, _)| avoided.is_none_or(|node| site.links.zone(node) != *zone));
+        let nearest = |of: Of, route: Route| {
+            let allowed = all.iter().filter(|(zone, _)| route.allows(zone, site));
             let hop = |zone: &str| {
                 site.links.node_in(zone).map_or(0, |node| site.links.round_trip(self.home, node))
             };
@@ -60,7 +78,8 @@ impl Visit {
                 .map(|(zone, seen)| (*seen, hop(zone)))
                 .min_by_key(|(seen, hop)| (of(seen).count() == 0, *hop))
         };
-        Some(ClientStats::from_afar(nearest(READS, self.reads_not_at)?, nearest(WRITES, None)?))
+        let [reads, writes] = self.routes;
+        Some(ClientStats::from_afar(nearest(READS, reads)?, nearest(WRITES, writes)?))
     }
 }
 

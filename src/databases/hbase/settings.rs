@@ -52,6 +52,7 @@ pub(super) static HBASE: Settings = Settings {
         electors: |_| Some("servers of ZooKeeper"),
         fixed: &[DURABILITY.option],
         assumes,
+        waits_for_all: true,
         growth: Growth::CaughtUp,
         modes: &[
             ModeSettings::write("put", &[("durability", "USE_DEFAULT")]),

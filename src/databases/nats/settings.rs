@@ -10,7 +10,7 @@ use crate::settings::safe::{SafeSetting, only};
 use crate::settings::table::{DatabaseSetting, Settings, Size, Value};
 use crate::settings::uses::{EVERYWHERE, NOT_APPLIED, ONLY_IN_MODELS};
 use crate::settings::{DatabaseSettings, Model, Weaker};
-use crate::topology::{Replicas, Rules, Spread};
+use crate::topology::{Replicas, Role, Rules, Spread};
 
 const REPLICAS_MOST: u16 = 5;
 
@@ -84,6 +84,7 @@ pub(super) static NATS: Settings = Settings {
             ModeSettings::write("put", &[("write", "ack"), ("sync_interval", "2m")]),
             ModeSettings::write("synced", &[("write", "ack"), ("sync_interval", "always")]),
         ],
+        roles: &[Role::Primary],
         ..Behaviour::BASE
     },
 };

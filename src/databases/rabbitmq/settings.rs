@@ -8,7 +8,7 @@ use crate::settings::safe::SafeSetting;
 use crate::settings::table::{DatabaseSetting, Settings, Size, Value};
 use crate::settings::uses::EVERYWHERE;
 use crate::settings::{DatabaseSettings, Model};
-use crate::topology::{Rules, Spread};
+use crate::topology::{Role, Rules, Spread};
 
 const QUEUE: DatabaseSetting = DatabaseSetting::word(
     "write",
@@ -66,6 +66,7 @@ pub(super) static RABBITMQ: Settings = Settings {
             ModeSettings::write("mirrored", &[("write", "classic"), ("delivery_mode", "2")]),
             ModeSettings::write("transient", &[("write", "classic"), ("delivery_mode", "1")]),
         ],
+        roles: &[Role::Primary],
         ..Behaviour::BASE
     },
 };

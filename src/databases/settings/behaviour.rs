@@ -33,6 +33,8 @@ pub struct Behaviour {
     pub electors: fn(&DatabaseSettings<'_>) -> Option<&'static str>,
     /// Whether every node takes writes, and has all others order them before it commits.
     pub is_multi_primary: bool,
+    /// Whether a write waits for every live replica, although fewer would do for the guarantee.
+    pub waits_for_all: bool,
     /// Whether reads go to another node than the leader, even if that is farther away.
     pub reads_avoid_leader: fn(&DatabaseSettings<'_>) -> bool,
     /// The properties of nodes that only some systems have: `weight` and `group`.
@@ -197,6 +199,7 @@ impl Behaviour {
         roles: &[],
         electors: |_| None,
         is_multi_primary: false,
+        waits_for_all: false,
         reads_avoid_leader: |_| false,
         properties: &[],
         places: everywhere,

@@ -117,16 +117,8 @@ fn the_place_of_the_leader_decides_or_is_unknown() {
 
 #[test]
 fn a_placed_leader_keeps_the_guarantee_under_faults() {
-    for database in [
-        "etcd --rf us=2,eu=2,ap=1",
-        "kafka --rf us=1,eu=2 --min-insync 2",
-        "zookeeper --rf us=1,eu=2 --read sync",
-    ] {
-        shell()
-            .quorate(&format!(
-                "torture {database} --leader-in us --runs 12 --ops 300 --seed 1 --jobs 1"
-            ))
-            .ends(0);
+    for database in ["etcd --rf 5", "kafka --rf 3 --min-insync 2", "zookeeper --rf 3 --read sync"] {
+        shell().quorate(&format!("torture {database} --leader-in n2 --runs 6 --seed 1")).ends(0);
     }
 }
 

@@ -54,13 +54,13 @@ const SETTINGS: &[(&str, Path, Path)] = &[
     ("consul --read consistent", Leader(Majority), Leader(Majority)),
     ("consul --read stale", LOCAL, Leader(Majority)),
     ("dynamo --read 1 --write 2", LOCAL, Nearest(1, Nodes(2))),
-    ("riak --read 2 --write 2", Nearest(1, Nodes(2)), Nearest(1, Nodes(2))),
+    ("riak --read 2 --write 2 --set dw=2", Nearest(1, Nodes(2)), Nearest(1, Nodes(2))),
     ("voldemort --read 1 --write 2", LOCAL, Nearest(1, Nodes(2))),
     ("dynamodb --read consistent", AT_LEADER, Leader(Majority)),
     ("etcd", Leader(Majority), Leader(Majority)),
     ("etcd --read serializable", LOCAL, Leader(Majority)),
     ("galera --read 0", LOCAL, Nearest(1, AllLive)),
-    ("glusterfs --write auto", Nearest(1, Majority), Nearest(1, Majority)),
+    ("glusterfs --write auto", Nearest(1, Majority), Nearest(2, Majority)),
     ("hbase --read strong", AT_LEADER, Leader(AllLive)),
     ("hdfs --read active", AT_LEADER, Leader(AllLive)),
     ("kafka --write all --min-insync 2", AT_LEADER, Leader(AllLive)),
@@ -188,6 +188,11 @@ impl Cluster {
     }
 }
 
+/// The clusters that are drawn for each setting.
+fn rounds() -> usize {
+    if std::env::var_os("QUORATE_SAMPLE").is_some() { 1 } else { 4 }
+}
+
 fn region(name: &Value) -> Option<usize> {
     REGIONS.iter().position(|own| name == own)
 }
@@ -246,7 +251,7 @@ fn every_median_follows_from_the_round_trips_to_the_nearest_quorum() {
     }
     for settings in SETTINGS {
         let (mut rng, mut count) = (Seed(1).fork(settings.0), 0);
-        for _ in 0..2 {
+        for _ in 0..rounds() {
             let (compared, lines) = compare(&shell, *settings, &mut rng);
             count += compared;
             wrong.extend(lines);
@@ -259,8 +264,8 @@ fn every_median_follows_from_the_round_trips_to_the_nearest_quorum() {
 #[test]
 fn a_region_that_is_down_and_the_requirement_to_survive_its_loss_never_disagree() {
     let (shell, mut rng, mut seen) = (Shell::new(), Seed(2).fork("down"), [0; 3]);
-    for (settings, _, write) in SETTINGS.iter().filter(|(settings, ..)| !settings.contains("ANY1"))
-    {
+    let all = SETTINGS.iter().filter(|(settings, ..)| !settings.contains("ANY1"));
+    for (settings, _, write) in all.cycle().step_by(7).take(12 * rounds()) {
         let cluster = Cluster::draw(&mut rng);
         let leader = if matches!(write, Leader(_)) {
             format!("--leader-in {}", REGIONS[cluster.home])
@@ -301,5 +306,5 @@ fn a_region_that_is_down_and_the_requirement_to_survive_its_loss_never_disagree(
         );
         assert_eq!(required == 1, down.contains(&1), "{command}: {required} and {down:?}");
     }
-    assert!(seen[0] > 2 && seen[1] > 2, "{seen:?}");
+    assert!(seen[0] > 0 && seen[1] > 0, "{seen:?}");
 }

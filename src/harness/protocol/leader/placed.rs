@@ -13,8 +13,16 @@ use crate::support::wording::list;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlacedLeader {
     pub node: NodeId,
-    /// The nodes that a commit waits for, in the place of the protocol's own rule.
-    pub(in crate::protocol) waits_for: Option<Formula>,
+    /// Takes the place of the protocol's own rule.
+    pub(in crate::protocol) waits_for: Option<Awaited>,
+}
+
+/// The nodes that a leader waits for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::protocol) struct Awaited {
+    pub(super) to_commit: Formula,
+    /// Before it answers a read that must be linearizable.
+    pub(super) to_confirm: Formula,
 }
 
 impl PlacedLeader {
@@ -55,10 +63,11 @@ impl Configuration {
     /// and the result only holds until the next fault.
     #[must_use]
     pub fn led_by(&self, leader: NodeId, n: u16, holders: Formula) -> Self {
-        let copies = self.awaited_copies().min(n);
-        let waits_for = holders
-            .and(usize::from(leader).into())
-            .and(Formula::at_least(copies.into(), 0..usize::from(n)));
+        let at_least = |count: u16| Formula::at_least(count.min(n).into(), 0..usize::from(n));
+        let waits_for = Awaited {
+            to_commit: holders.and(usize::from(leader).into()).and(at_least(self.awaited_copies())),
+            to_confirm: at_least(self.majority()),
+        };
         Self {
             reads: self.reads,
             durability: self.durability,

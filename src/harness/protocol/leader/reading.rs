@@ -72,7 +72,8 @@ impl<R: LeaderRules> LeaderBased<R> {
         follower.silence = 0;
         follower.round = follower.round.max(round);
         let required = self.insync_of_all(cx);
-        let confirmed = self.common(cx, |follower| follower.round, |_| required);
+        let confirmed =
+            self.common(cx, |follower| follower.round, |_| required, |all| &all.to_confirm);
         let Role::Leading(lead) = &mut self.role else { return };
         lead.confirmed = lead.confirmed.max(confirmed);
         while let Some((round, began)) = lead.began.front().copied()

@@ -1,5 +1,6 @@
 //! Replication and commitment of the log.
 
+use super::placed::Awaited;
 use super::{
     CHECK_QUORUM, Call, Command, DeferredEffect, Entry, Follower, Insync, LeaderBased, LeaderRules,
     Lost, Message, Position, Role, Store,
@@ -10,6 +11,7 @@ use crate::protocol::leader::{
 };
 use crate::protocol::ordered::{BATCH, Mismatch};
 use crate::protocol::prelude::*;
+use crate::quorum::Formula;
 
 impl<R: LeaderRules> LeaderBased<R> {
     /// What a leader does at each tick.
@@ -147,7 +149,8 @@ impl<R: LeaderRules> LeaderBased<R> {
         follower.matched = follower.matched.max(matched);
         follower.next = follower.matched + 1;
         let required = |least| self.insync_at(least, cx);
-        let committed = self.common(cx, |follower| follower.matched, required);
+        let committed =
+            self.common(cx, |follower| follower.matched, required, |all| &all.to_commit);
         // Entries of earlier terms are only committed by an entry of this term after them.
         let is_own = self.ledger.log.get(committed).is_some_and(|entry| entry.term == self.term);
         if (is_own || cx.config().is(COMMITS_OLD_TERMS)) && committed > self.commit {
@@ -164,13 +167,14 @@ impl<R: LeaderRules> LeaderBased<R> {
         cx: &Context<'_, Self>,
         value: impl Fn(&Follower) -> u64,
         insync: impl Fn(u64) -> Insync,
+        if_placed: fn(&Awaited) -> &Formula,
     ) -> u64 {
         let Role::Leading(lead) = &self.role else { return 0 };
         let is_reached = |least: &u64| {
             let has = |(node, follower)| (value(follower) >= *least).then_some(node);
             let nodes: NodeSet = (0..).zip(&lead.followers).filter_map(has).collect();
             match cx.config().leader.as_ref().and_then(|placed| placed.waits_for.as_ref()) {
-                Some(rule) => rule.holds(&|node| nodes.contains(node as NodeId)),
+                Some(awaited) => if_placed(awaited).holds(&|node| nodes.contains(node as NodeId)),
                 None => R::is_enough(cx.config(), cx.id(), nodes, insync(*least)),
             }
         };

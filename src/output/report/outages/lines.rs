@@ -27,6 +27,10 @@ fn region_of(outage: &Outage) -> &str {
 }
 
 impl Line {
+    pub(super) fn is_of_kind(&self, other: &Self) -> bool {
+        discriminant(&self.outages[0]) == discriminant(&other.outages[0])
+    }
+
     fn all_are(&self, other: &Self, related: fn(&Outcome, &Outcome) -> bool) -> bool {
         self.outcomes.iter().zip(&other.outcomes).all(|pair| match pair {
             (Some(own), Some(others)) => related(own, others),
@@ -96,7 +100,7 @@ pub(super) fn merged(mut lines: Vec<Line>, topology: &Topology) -> Vec<Line> {
     let mut all: Vec<Line> = Vec::new();
     for line in lines {
         let is_same = |other: &&mut Line| {
-            discriminant(&other.outages[0]) == discriminant(&line.outages[0])
+            other.is_of_kind(&line)
                 && other.seen_from == line.seen_from
                 && other.all_are(&line, Outcome::is_like)
                 && line.all_are(other, Outcome::is_like)

@@ -9,7 +9,7 @@ use quorate_compare::outages::{Case, Cell, Column, Site};
 use quorate_compare::ranking::Within;
 use quorate_compare::verdict::{Compared, rate};
 use quorate_databases::topology::{Domain, Outage};
-use quorate_harness::support::wording::{counted, list, percentile, sentence};
+use quorate_harness::support::wording::{counted, list, percentile};
 use quorate_run::answer::{ASSUMES, Facts, Rank};
 use quorate_workload::guarantee::{Missed, clients_in};
 use serde_json::{Value as Json, json};
@@ -281,15 +281,19 @@ impl<'t> OutageTable<'t> {
             "worst",
             &Vec::from_iter(Self::slowest(winner.column).filter(|_| has_outages)),
         );
-        let gives_up = |line: &Line| {
-            Some(sentence(&format!("if {}, {}", line.event(topology), harm_in_words(line)?)))
-        };
-        let lines = self.lines_of(std::slice::from_ref(winner));
-        facts.entries(
-            Rank::Weakens,
-            "gives up",
-            &lines[1..].iter().filter_map(gives_up).collect::<Vec<_>>(),
-        );
+        // Where its clients move to makes no difference here.
+        let mut harms: Vec<(&str, Line)> = Vec::new();
+        for line in self.lines_of(std::slice::from_ref(winner)).into_iter().skip(1) {
+            let Some(harm) = harm_in_words(&line) else { continue };
+            match harms.iter_mut().find(|(known, other)| *known == harm && other.is_of_kind(&line))
+            {
+                Some((_, other)) => other.outages.extend(line.outages),
+                None => harms.push((harm, line)),
+            }
+        }
+        let gives_up =
+            harms.iter().map(|(harm, line)| format!("if {}, {harm}", line.event(topology)));
+        facts.sentences(Rank::Weakens, "gives up", &gives_up.collect::<Vec<_>>());
         facts
     }
 
