@@ -1,4 +1,4 @@
-"""Measures the table of outages: how long it takes, how well it predicts real servers, and whether failovers are timed right.
+"""Measures the table of outages: its speed, how well it predicts real servers, and the times of failovers.
 
     python3 benches/outages.py QUORATE [speed] [etcd] [postgresql] [cassandra] [failovers]
 
@@ -29,7 +29,10 @@ REGIONS = "--rf us=1,eu=1,ap=1 --latencies rtt.csv --clients-in us --lose-data-c
 # The settings of each system, and what its simulation needs to be told besides.
 SYSTEMS = {
     "etcd": ("--leader-in us,eu,ap", ""),
-    "postgresql": ("--leader-in us,eu,ap --read primary --write on", "--with no-failover --set synchronous_standby_names=1"),
+    "postgresql": (
+        "--leader-in us,eu,ap --read primary --write on",
+        "--with no-failover --set synchronous_standby_names=1",
+    ),
     "cassandra": ("--pairs ONE/ONE,QUORUM/QUORUM,ONE/ALL --consistency eventual", ""),
 }
 NODES = ("10.77.0.1", "10.77.0.2", "10.77.0.3")
@@ -61,7 +64,8 @@ def medians(answer: dict[str, Any]) -> dict[tuple[int, str, str], list[float]]:
     for case in (case for case in answer["outages"] if case["outage"] in {"none", "region"}):
         for seen, kind in itertools.product(case["medians"], ("read", "write")):
             if seen[f"{kind}_ns"] is not None:
-                found.setdefault((names.index(case["setting"]), case["lost"], kind), []).append(seen[f"{kind}_ns"] / 1e6)
+                key = (names.index(case["setting"]), case["lost"], kind)
+                found.setdefault(key, []).append(seen[f"{kind}_ns"] / 1e6)
     return found
 
 
@@ -97,16 +101,16 @@ def write_and_log(process: subprocess.Popen[bytes], node: str, log: list[tuple[s
             connection.request("POST", "/v3/kv/put", '{"key": "b3RoZXI=", "value": "MQ=="}')
             if connection.getresponse().status == http.client.OK:
                 log.append((str(path.readlink()), time.monotonic()))
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             continue
 
 
 def failovers(quorate: str) -> None:
     for kind, timeout in itertools.product(("leader-killed", "leader-cut-off"), (1000, 3000)):
-        options = f"--system etcd --set server.election-timeout={timeout} --nemesis {kind} --rounds 4 --duration 1s --json"
+        options = f"--system etcd --set server.election-timeout={timeout} --nemesis {kind} --rounds 4 --duration 1s"
         log: list[tuple[str, float]] = []
         with tempfile.TemporaryFile() as output:
-            process = subprocess.Popen([quorate, "compare", *options.split()], stdout=output)
+            process = subprocess.Popen([quorate, "compare", *options.split(), "--json"], stdout=output)
             clients = [threading.Thread(target=write_and_log, args=(process, node, log)) for node in NODES]
             for client in clients:
                 client.start()
@@ -117,7 +121,8 @@ def failovers(quorate: str) -> None:
         times = sorted(at for namespace, at in log if namespace == log[-1][0])
         pauses = [later - earlier for earlier, later in itertools.pairwise(times) if later - earlier > PAUSE]
         worst = max(min(abs(pause - downtime) for pause in pauses) for downtime in own)
-        print(f"etcd, {kind}, {timeout} ms: {[round(one, 2) for one in own]}, other client {[round(one, 2) for one in pauses]}")
+        for client_name, seconds in (("Quorate", own), ("the other client", pauses)):
+            print(f"etcd, {kind}, {timeout} ms, {client_name}: {[round(one, 2) for one in seconds]}")
         print(f"measured: seconds that another client differs at most, {kind}, {timeout} ms: {worst:.2f}", flush=True)
 
 

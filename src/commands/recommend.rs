@@ -374,7 +374,7 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
     match answer.exit_code() {
         0 => {}
         2 if results.outages.values().any(Column::lacks_electors) => {
-            advise(&mut answer, Lack::Electors)
+            advise(&mut answer, Lack::Electors);
         }
         2 if !results.is_interrupted => advise(&mut answer, Lack::Rounds),
         _ => advise(&mut answer, Lack::Settings(&theory)),

@@ -499,17 +499,16 @@ impl Results {
         Some(Advice { choice: all[0].row, guaranteed: condition, failures, fastest })
     }
 
+    /// Whether a row violated its guarantee.
+    fn is_broken(&self, row: usize) -> bool {
+        let is_broken =
+            |point: &Point| point.row == row && point.measured.judgement == Some(Judgement::Broken);
+        self.points.iter().any(is_broken) || self.violation.as_ref().is_some_and(|it| it.0 == row)
+    }
+
     /// `None` if the row violated its guarantee, or if no operation succeeded under a condition that should have let it.
     fn placed(&self, plan: &Benchmark, place: usize, required: &Requirements) -> Option<Placed> {
-        let is_broken = |point: &Point| {
-            point.row == place && point.measured.judgement == Some(Judgement::Broken)
-        };
-        if self.points.iter().any(is_broken)
-            || self.violation.as_ref().is_some_and(|(row, _)| *row == place)
-        {
-            return None;
-        }
-        let row = &plan.rows[place];
+        let row = plan.rows.get(place).filter(|_| !self.is_broken(place))?;
         let object = row.workload.clients.registers.object;
         let guaranteed = plan.scenarios.iter().map(|scenario| row.guarantee(*scenario));
         let (mut safety, mut reasons) =
@@ -585,17 +584,16 @@ impl Results {
         reasons.sort_by_key(|(missed, _)| *missed);
         reasons.dedup_by_key(|(missed, _)| *missed);
         let missed: Vec<Missed> = reasons.iter().map(|(missed, _)| *missed).collect();
-        let wait = column
-            .and_then(Column::wait)
-            .filter(|_| first.measured.bottleneck().is_none())
-            .or_else(|| {
-                first.measured.typical_wait(
-                    None,
-                    row.share_of_reads(),
-                    first.timeout,
-                    plan.is_simulated(),
-                )
-            });
+        let of_point = || {
+            first.measured.typical_wait(
+                None,
+                row.share_of_reads(),
+                first.timeout,
+                plan.is_simulated(),
+            )
+        };
+        let of_column = column.and_then(Column::wait);
+        let wait = of_column.filter(|_| first.measured.bottleneck().is_none()).or_else(of_point);
         let entry = Entry {
             is_ruled_out: row.is_stopped()
                 || missed

@@ -169,7 +169,10 @@ impl Options {
         let is_counted = system.is_sized_in_nodes();
         let origin =
             if is_counted { datasets[0].origins.replicas.clone() } else { Origin::Assumed };
-        let usual = Topology::numbered_from(&enough(datasets), &origin);
+        let mut usual = Topology::numbered_from(&enough(datasets), &origin);
+        for node in usual.nodes.iter_mut().filter(|node| !node.region.is_empty()) {
+            node.origins.region = datasets[0].origins.replicas.clone();
+        }
         let mut listed = Topology::default();
         self.describe(&mut listed)?;
         // The options list all nodes if they have voters of their own, or number them from the first one.

@@ -140,6 +140,7 @@ impl Search<'_> {
         let (mut regions, majority) =
             (topology.zones(Domain::Region).names, (2 * usize::from(required.failures) + 1).max(3));
         let is_spread = required.zones.contains(&Domain::Region);
+        regions.extend((is_spread && regions.len() == 2).then(|| THIRD_SITE.to_owned()));
         for name in (1..=3).map(|number| format!("dc{number}")) {
             regions.extend(
                 (is_spread && regions.len() < 3 && !regions.contains(&name)).then_some(name),

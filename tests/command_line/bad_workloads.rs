@@ -302,7 +302,7 @@ fn invalid_workload_files() {
     refused(
         "[cluster]\nquorum = 2\n",
         &expect![
-            "quorate: bad.toml:2: unknown field `quorum`, expected one of `protocol`, `nodes`, `start_timeout`, `data_centres`, `r`, `w`, `quorum_system`, `read_quorums`, `write_quorums`, `write_back`, `read_repair`, `anti_entropy`, `contact`, `digests`, `byzantine`, `byzantine_replies`, `witnesses`, `missing_value`, `query`, `durability`, `mutant`, `read_level`, `write_level`, `write_back_on`, `timestamps`, `gc_grace`, `manual_repair`, `r_scale`, `w_scale`, `nearest_reads`, `retries`, `gc_after_repair`, `replacement`, `replicas`, `pr`, `pw`, `plain_writes`, `batching`, `empty_reads`, `read_round`, `commit_round`, `members`, `new_members`, `change`, `change_after`, `reads`, `acks`, `min_insync`, `election`, `leader`"
+            "quorate: bad.toml:2: unknown field `quorum`, expected one of `protocol`, `nodes`, `start_timeout`, `data_centres`, `r`, `w`, `quorum_system`, `read_quorums`, `write_quorums`, `write_back`, `read_repair`, `anti_entropy`, `contact`, `digests`, `byzantine`, `byzantine_replies`, `witnesses`, `missing_value`, `query`, `durability`, `mutant`, `read_level`, `write_level`, `write_back_on`, `timestamps`, `gc_grace`, `manual_repair`, `r_scale`, `w_scale`, `nearest_reads`, `retries`, `gc_after_repair`, `replacement`, `replicas`, `pr`, `pw`, `plain_writes`, `batching`, `empty_reads`, `read_round`, `commit_round`, `members`, `new_members`, `change`, `change_after`, `reads`, `leader`, `acks`, `min_insync`, `election`"
         ],
     );
     refused(

@@ -334,7 +334,7 @@ fn measure(args: &Comparison, planned: Compared<'_>) -> Result<Results> {
             }
             Step::Waits { shard } => progress.explain_wait(|| format!("waiting for shard {shard}")),
             Step::TimesOutage { row } => {
-                progress.describe(|| format!("outages of {}", planned.name(row)))
+                progress.describe(|| format!("outages of {}", planned.name(row)));
             }
             Step::CountsLosses { row } | Step::FailsOver { row, .. } => {
                 let what = if let Step::FailsOver { kind, .. } = step {

@@ -183,7 +183,7 @@ impl Explain {
     ) -> Result<Replied> {
         if !self.change.is_empty() && self.is_timed() {
             bail!(
-                "--change judges the steps of a change; expected latencies and limits with the new settings, without it"
+                "--change only judges the steps of a change. To time the new settings, give them to explain or compare without --change"
             );
         }
         let mut question = self.request.for_clients(deployment, circumstances.question.clone())?;
@@ -264,14 +264,16 @@ impl Explain {
         circumstances: &Circumstances<'_>,
         search: Search<'_>,
     ) -> Result<Replied> {
-        let review = explained.review;
+        let (review, change) = (explained.review, explained.answers.change.as_ref());
         let (figures, model) = (circumstances.model)(&review.groups[0].answer.guarantee.config)?;
         let answer_of = |is_detailed| {
             let mut answer = Explained { is_detailed, ..explained.clone() }.answer();
-            answer.facts.append(figures.clone());
+            if change.is_none() {
+                answer.facts.append(figures.clone());
+            }
             answer.facts.warn(&warnings::so_far());
             if self.has_page || self.html.is_some() {
-                let topology = &explained.deployment.topology;
+                let topology = change.map_or(&explained.deployment.topology, |it| &it.topology);
                 answer.facts.add(
                     Rank::Background,
                     report::review(topology, outages.links.as_ref(), &self.command),

@@ -136,7 +136,7 @@ impl Explain {
                         ));
                     }
                     Within::Yes if column.cells[1..].iter().any(|cell| cell.is_named) => {
-                        all.facts.entry(Rank::Decides, "worst", &sentence(&judged.why))
+                        all.facts.entry(Rank::Decides, "worst", &sentence(&judged.why));
                     }
                     Within::Yes => {}
                 }

@@ -87,10 +87,12 @@ pub(super) fn survey(
     let mut survey = Survey { plan, row, site, choice, failover_loses, scenes: Vec::new() };
     for first in firsts {
         let mut deployment = site.deployment.clone();
-        first.into_iter().for_each(|node| deployment.topology.lead_by(node));
+        if let Some(node) = first {
+            deployment.topology.lead_by(node);
+        }
         let place = first.filter(|_| is_open).map(name);
         with_layout(&deployment, &site.dataset, choice, |layout| {
-            survey.add(layout, place.as_ref(), &mut cells)
+            survey.add(layout, place.as_ref(), &mut cells);
         })?;
     }
     cells.retain(|cell| !cell.cases.is_empty());

@@ -165,8 +165,9 @@ impl Column {
         } else {
             Missed::Failures
         };
-        let kinds: [(Missed, &str, fn(Effect) -> bool); 2] = [
-            (of_zones, "operations can stop", |effect| !effect.service.is_whole()),
+        let stops: fn(Effect) -> bool = |effect| !effect.service.is_whole();
+        let kinds = [
+            (of_zones, "operations can stop", stops),
             (Missed::Durability, "writes can be lost", |effect| effect.loses_data),
         ];
         let mut all = Vec::new();

@@ -1,6 +1,6 @@
 //! What is left of a cluster in an outage, in a form that can be run.
 
-use quorate_databases::topology::{Layout, ReplicaSet, Replicas};
+use quorate_databases::topology::{Layout, Lost, ReplicaSet, Replicas};
 use quorate_harness::latency::Latency;
 use quorate_harness::protocol::{Configuration, NodeId, PlacedLeader, Protocol, Setting};
 use quorate_harness::quorum::{Formula, Zone};
@@ -177,8 +177,7 @@ impl Row {
     pub fn at(mut self, site: Site) -> Result<Self, String> {
         let topology = site.topology();
         if topology.has_zones() && !self.workload.is_real() {
-            let healthy =
-                |layout: Layout<'_>| layout.effects(None, &[Default::default()]).remove(0).1;
+            let healthy = |layout: Layout<'_>| layout.effects(None, &[Lost::default()]).remove(0).1;
             let set =
                 &with_layout(&site.deployment, &site.dataset, &site.config.choice()?, healthy)?;
             let remains = Remains {

@@ -21,6 +21,7 @@ const ASSUMED_FAILOVER: Nanos = 60 * SECOND;
 
 /// One way in which a database runs, such as Redis with Sentinel.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Driver {
     pub db: &'static dyn Db,
     /// Its settings and files; `None` if none are known, as for a server of the user.

@@ -18,6 +18,7 @@ type Complete = fn(&mut Option<Replication>, &mut Given, &Topology) -> Result<()
 
 /// The facts about a system that no simulation supplies.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Behaviour {
     /// Which live nodes serve reads and writes, and which hold an acknowledged write.
     pub rule: fn(&DatabaseSettings<'_>, &Replicas<'_>) -> Rules,

@@ -8,7 +8,7 @@ mod state;
 
 use quorate_databases::cluster::{Dataset, Deployment, Replication};
 use quorate_databases::settings::{DatabaseSettings, Settings};
-use quorate_databases::topology::{Node, Placement, Role};
+use quorate_databases::topology::{Node, Placement, Role, Topology};
 use quorate_harness::support::wording::{plural, some_of};
 use quorate_workload::guarantee::{Answer, Question, Severity, Weakness, answer_for};
 use serde::Serialize;
@@ -30,6 +30,8 @@ pub struct Change {
     pub before: Answer,
     /// What holds after it.
     pub after: Answer,
+    /// The nodes after it.
+    pub topology: Topology,
     /// What can go wrong if it is made all at once, or in any order.
     pub hazard: Option<Hazard>,
     /// The worst way in which a node, a zone or a broken assumption can stop operations or lose data afterwards, but not
@@ -204,6 +206,7 @@ fn planned_change(
     Ok(Change {
         before,
         after,
+        topology: end.topology.clone(),
         hazard,
         weakness,
         steps: summary,

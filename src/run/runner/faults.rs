@@ -215,7 +215,7 @@ impl Faults {
             match &undo.change {
                 FaultAction::Resume(nodes) => up = up.difference(nodes.iter().copied().collect()),
                 FaultAction::Heal(links) => {
-                    cut.extend(links.iter().flat_map(|&(from, to)| [(from, to), (to, from)]))
+                    cut.extend(links.iter().flat_map(|&(from, to)| [(from, to), (to, from)]));
                 }
                 _ => {}
             }

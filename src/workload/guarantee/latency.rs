@@ -36,7 +36,7 @@ impl FromStr for LatencyLimit {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let time = |text: &str| parse_duration(text.trim()).map_err(|problem| problem.to_string());
+        let time = |text: &str| parse_duration(text.trim());
         if !text.contains('=') {
             let both = Some(time(text)?);
             return Ok(Self { read: both, write: both });

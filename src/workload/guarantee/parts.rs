@@ -61,7 +61,7 @@ impl Answer {
                 }
                 // One of two zones has at least half of them.
                 ([_, _], Some(electors)) => {
-                    of_electors.push((Failure::Zone(domain), Cause::TwoZones { electors, domain }))
+                    of_electors.push((Failure::Zone(domain), Cause::TwoZones { electors, domain }));
                 }
                 _ => {}
             }

@@ -54,7 +54,10 @@ impl Outline {
             outline.activities = activities_in(possible, &choices.activities)?;
         }
         if choices.activities.is_empty() && outline.activities.iter().any(|it| it == OWN_FAULTS) {
-            let kinds = base.real().into_iter().flat_map(|real| real.own_faults());
+            let kinds = base
+                .real()
+                .into_iter()
+                .flat_map(quorate_databases::driver::RealCluster::own_faults);
             outline.own_faults = kinds.map(|kind| kind.name.to_owned()).collect();
         }
         Ok(outline)

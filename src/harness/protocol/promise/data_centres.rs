@@ -82,7 +82,7 @@ pub(super) fn across(config: &Configuration, levels: Levels, hazards: Hazards) -
         let parts: Vec<String> = counts
             .filter(|(_, count)| *count > 0)
             .map(|(zone, count)| {
-                format!("{} in {}", wording::counted(count as u64, "replica"), zone.name)
+                format!("{} in {}", wording::counted(count.into(), "replica"), zone.name)
             })
             .collect();
         parts.join(" and ")

@@ -333,6 +333,7 @@ mod tests {
                 mean: Some(1e6),
                 staleness: None,
                 missed,
+                judged: Vec::new(),
             }
         });
         let answer = PageHead {

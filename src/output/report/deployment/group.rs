@@ -152,6 +152,7 @@ impl Explained<'_> {
         facts.entries(Rank::Decides, "within", &within(&group.answer.guarantee.within));
         if group.answer.guarantee.keeps_acknowledged == Some(true)
             && promise.condition > Condition::WrittenValues
+            && !self.misses_other_than_consistency()
         {
             facts.entry(Rank::Background, "failover", "acknowledged writes survive");
         }
@@ -202,7 +203,7 @@ impl Explained<'_> {
         {
             facts.entry(Rank::Decides.only_if(is_missed), "remedy", limit);
         }
-        if facts.is_empty() {
+        if facts.is_empty() && !self.misses_other_than_consistency() {
             facts.entry(rank, "remedy", &promise.remedy);
         }
         facts

@@ -285,6 +285,14 @@ impl Explained<'_> {
             let is_met = matches!(fact.content, Content::Requirement { mark: Mark::Holds, .. });
             facts.add(fact.rank.only_if(!(is_told && is_met)), fact.content.clone());
         }
+        let is_open = |content: &Content| {
+            matches!(content, Content::Requirement { mark: Mark::Inconclusive, .. })
+        };
+        if matches!(conclusion.outcome(), Outcome::Failed(_))
+            && all.iter().any(|fact| is_open(&fact.content))
+        {
+            facts.paragraph(Rank::Background, "After ?, nothing was found against a requirement. It is only confirmed once the failure above is fixed.");
+        }
         facts
     }
 

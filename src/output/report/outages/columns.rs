@@ -23,7 +23,7 @@ fn lines_of(title: &str, most: usize) -> Vec<String> {
                     || part == "◀"
                     || line.chars().count() + part.trim_end().chars().count() <= most =>
             {
-                *line += part
+                *line += part;
             }
             _ => lines.push(part.to_owned()),
         }

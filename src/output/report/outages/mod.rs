@@ -144,6 +144,19 @@ impl<'t> OutageTable<'t> {
         parts.join("; ")
     }
 
+    /// Whether its cells have percentiles of reads that are far above their medians, and read repair can be the cause.
+    fn shows_repairs(&self, setting: &Setting<'_>) -> bool {
+        let plan = self.compared.plan;
+        let cases = setting.column.cells.iter().flat_map(|cell| &cell.cases);
+        let mut all = cases.filter_map(|case| case.figures.as_ref());
+        plan.objective.is_some()
+            && plan.rows[setting.row].workload.config.write_back
+            && all.any(|figures| {
+                let median = figures.medians.iter().filter_map(|(_, times)| times[0]).max();
+                median.zip(figures.tails[0]).is_some_and(|(median, tail)| 2 * tail > 3 * median)
+            })
+    }
+
     fn stale_reads(column: &Column) -> String {
         let share = column.stale();
         match share.filter(|share| share.value > 0.0) {
@@ -185,6 +198,9 @@ impl<'t> OutageTable<'t> {
             legend.push(
                 "A range covers the places of the clients, of the leader and of the lost nodes.",
             );
+        }
+        if self.settings.iter().any(|setting| self.shows_repairs(setting)) {
+            legend.push("A read that must repair replicas takes twice as long; the load decides how many do.");
         }
         if self.is_timed() && outcomes().any(|outcome| outcome.text() == "works") {
             legend.push(if self.compared.plan.is_simulated() {

@@ -162,7 +162,7 @@ impl Stream<'_> {
             turn: ((place / shards) % u32::from(n)) as u16,
         };
         let arrivals: Vec<Arrival> =
-            (0..).map(write).take_while(|write| write.due < WAIT_MOST * timeout).collect();
+            (0..u32::MAX).map(write).take_while(|write| write.due < WAIT_MOST * timeout).collect();
         let acks = Acks {
             shards: vec![(runner.world.now(), None); shards as usize],
             longest: 0,
