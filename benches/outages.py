@@ -9,6 +9,7 @@ import http.client
 import itertools
 import json
 import os
+import shlex
 import statistics
 import subprocess
 import sys
@@ -31,7 +32,7 @@ SYSTEMS = {
     "etcd": ("--leader-in us,eu,ap", ""),
     "postgresql": (
         "--leader-in us,eu,ap --read primary --write on",
-        "--with no-failover --set synchronous_standby_names=1",
+        "--with no-failover --set 'synchronous_standby_names=ANY 1'",
     ),
     "cassandra": ("--pairs ONE/ONE,QUORUM/QUORUM,ONE/ALL --consistency eventual", ""),
 }
@@ -41,7 +42,8 @@ PAUSE = 0.5
 
 
 def compare(quorate: str, options: str) -> dict[str, Any]:
-    output = subprocess.run([quorate, "compare", *options.split(), "--json"], stdout=subprocess.PIPE, check=False)
+    command = [quorate, "compare", *shlex.split(options), "--json"]
+    output = subprocess.run(command, stdout=subprocess.PIPE, check=False)
     answer: dict[str, Any] = json.loads(output.stdout)
     return answer
 

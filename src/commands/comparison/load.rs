@@ -269,8 +269,13 @@ impl LoadOptions {
         }
         // Zones are only known once a cluster is discovered.
         let is_known = |existing: &Existing| existing.spec().discovered.is_some();
-        if let Some(name) =
-            self.clients_in.as_ref().filter(|_| row.workload.existing().is_none_or(is_known))
+        // The model of a primary that nothing replaces has one node. The table of outages still has all zones.
+        let is_of_table =
+            n == 1 && row.site.as_ref().is_some_and(|site| site.topology().has_zones());
+        if let Some(name) = self
+            .clients_in
+            .as_ref()
+            .filter(|_| !is_of_table && row.workload.existing().is_none_or(is_known))
         {
             let names: Vec<&str> = row.zones.iter().map(|zone| zone.name.as_str()).collect();
             let zone = row.zones.iter().find(|zone| zone.name == *name).with_context(

@@ -147,10 +147,12 @@ impl Candidate {
     pub fn name(&self) -> String {
         let settings = match self.config.choice().ok().and_then(|choice| choice.plain_store()) {
             Some(store) => store.quorums(),
-            None if self.settings.is_empty() => "the default settings".to_owned(),
             None => self.settings.clone(),
         };
-        with_leader(&settings, self.leader.as_ref().map(|(place, _)| &**place))
+        with_leader(
+            (&settings, "the default settings"),
+            self.leader.as_ref().map(|(place, _)| &**place),
+        )
     }
 
     /// The same with the leader on a node in this place.

@@ -10,6 +10,8 @@ use quorate_workload::name::configuration;
 use super::Compared;
 use crate::Row;
 
+const DEFAULT: &str = "default settings";
+
 /// Configurations that differ only in their settings.
 pub struct Group {
     /// The system or protocol, and its size.
@@ -37,15 +39,16 @@ pub fn database(row: &Row) -> Option<String> {
 
 /// The name of a configuration within its group, such as `R = 1, W = 2`, `reads = log` or `QUORUM/ONE`.
 pub fn row_name(row: &Row) -> String {
-    with_leader(&settings_name(row), row.leader_in.as_deref())
+    with_leader((&settings_name(row), DEFAULT), row.leader_in.as_deref())
 }
 
-/// The name of settings, with the place of their leader.
-pub(crate) fn with_leader(settings: &str, place: Option<&str>) -> String {
-    match place {
-        None => settings.to_owned(),
-        Some(place) if settings.ends_with("default settings") => format!("leader in {place}"),
-        Some(place) => format!("{settings}, leader in {place}"),
+/// The name of settings, with the place of their leader. `default` stands for empty settings without a place.
+pub(crate) fn with_leader((settings, default): (&str, &str), place: Option<&str>) -> String {
+    match (settings, place) {
+        ("", None) => default.to_owned(),
+        ("", Some(place)) => format!("leader in {place}"),
+        (_, None) => settings.to_owned(),
+        (_, Some(place)) => format!("{settings}, leader in {place}"),
     }
 }
 
@@ -53,7 +56,6 @@ fn settings_name(row: &Row) -> String {
     let config = &row.workload.config;
     let like = row.workload.like.as_ref().map(|like| like.settings.clone());
     match (row.label.clone().or(like), &config.system) {
-        (Some(settings), _) if settings.is_empty() => "default settings".to_owned(),
         (Some(settings), _) => settings,
         (None, Some(system)) => system.to_string(),
         (None, None) if is_counted(config) => format!("R = {}, W = {}", config.r, config.w),
@@ -139,7 +141,7 @@ impl Compared<'_> {
         let differs_in_leader = row.leader_in.is_some()
             && self.plan.rows.iter().all(|other| settings_name(other) == settings_name(row));
         if differs_in_leader && self.plan.rows.iter().all(is_alike) {
-            with_leader("default settings", row.leader_in.as_deref())
+            with_leader(("", DEFAULT), row.leader_in.as_deref())
         } else if self.plan.rows.iter().all(is_alike) {
             shown_row_name(row)
         } else {

@@ -223,3 +223,10 @@ fn a_review_has_the_requirements_the_table_the_picture_and_its_origin() {
         }
     }
 }
+
+#[test]
+fn a_primary_that_nothing_replaces_is_timed_from_the_clients() {
+    let command = "compare redis --with no-failover --rf us=1,eu=1 --latencies 40ms --leader-in us,eu --clients-in us";
+    let text = shell().short(&format!("{command} --failures 0 --may-lose-writes")).ends(0).flat();
+    assert_says(&text, &["healthy 0.4 / 0.4 40 / 40"]);
+}
