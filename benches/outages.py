@@ -122,7 +122,9 @@ def failovers(quorate: str) -> None:
             own = [nanos / 1e9 for nanos in json.load(output)["failovers"][0]["downtimes_ns"]]
         times = sorted(at for namespace, at in log if namespace == log[-1][0])
         pauses = [later - earlier for earlier, later in itertools.pairwise(times) if later - earlier > PAUSE]
-        worst = max(min(abs(pause - downtime) for pause in pauses) for downtime in own)
+        # A leader that comes back can force another election, which is no failover.
+        candidates = itertools.combinations(pauses, len(own))
+        worst = min(max(abs(one - other) for one, other in zip(own, seen, strict=True)) for seen in candidates)
         for client_name, seconds in (("Quorate", own), ("the other client", pauses)):
             print(f"etcd, {kind}, {timeout} ms, {client_name}: {[round(one, 2) for one in seconds]}")
         print(f"measured: seconds that another client differs at most, {kind}, {timeout} ms: {worst:.2f}", flush=True)
