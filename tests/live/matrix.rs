@@ -118,9 +118,10 @@ impl Cell {
         let (object, promise, _) = self.offer;
         let shell = self.workload();
         // Leases expire by the clock, and a holder keeps a lock for a part of the timeout.
-        let mut load = match ["mutex", "fenced-mutex", "lease"].contains(&object) {
-            true => "--ops 2000 --keys 2",
-            false => "",
+        let mut load = if ["mutex", "fenced-mutex", "lease"].contains(&object) {
+            "--ops 2000 --keys 2"
+        } else {
+            ""
         };
         if weather == Weather::Faults {
             let text = fs::read_to_string(shell.path("w.toml")).expect("it was written");
@@ -231,7 +232,11 @@ mod slow {
         std::thread::scope(|scope| {
             let runs = scope.spawn(|| assert_right(sample(3, 17), Weather::BusyProcessor));
             for _ in 0..3 * cores {
-                scope.spawn(|| while !is_over.load(Relaxed) {});
+                scope.spawn(|| {
+                    while !is_over.load(Relaxed) {
+                        std::hint::spin_loop();
+                    }
+                });
             }
             let result = runs.join();
             is_over.store(true, Relaxed);
