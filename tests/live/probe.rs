@@ -82,22 +82,22 @@ mod at_length {
         }
     }
 
-    #[test(ignore = "takes 12 minutes")]
+    #[test(ignore = "takes 30 minutes")]
     fn a_campaign_of_two_minutes_finds_each_flaw_with_an_experiment_and_accuses_no_correct_store() {
-        for (store, flaw, _) in CASES.into_iter().filter(|_| is_possible()) {
+        let all = [1, 2].into_iter().flat_map(|jobs| CASES.map(|case| (case, jobs)));
+        for ((store, flaw, _), jobs) in all.filter(|_| is_possible()) {
             let shell = copy_of("tests/live/flawed");
             let line = format!(
-                "torture {store}.toml --time-limit 2m --shrink-runs 0 --fail-fast --seed 1"
+                "torture {store}.toml --time-limit 2m --shrink-runs 0 --fail-fast --seed 1 --jobs {jobs}"
             );
             let output = shell.command(&line).env("QUORATE_FLAW", flaw).output().unwrap();
             assert_eq!(output.status.code(), Some((flaw != "none").into()), "{flaw}: {output:?}");
             let first =
                 std::fs::read_to_string(shell.path("torture/runs/1/workload.toml")).unwrap();
-            assert_eq!(
-                first.contains("experiments = \"probe\""),
-                flaw == "none",
-                "{flaw}: {first}"
-            );
+            if jobs > 1 {
+                let is_whole = first.contains("experiments = \"probe\"");
+                assert_eq!(is_whole, flaw == "none", "{flaw}: {first}");
+            }
         }
     }
 

@@ -29,6 +29,15 @@ pub(super) struct ExperimentRun {
     pub(super) may_break_nodes: bool,
 }
 
+/// How the experiments of a probe get their clusters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Clusters {
+    /// Each has its own, and they run at once.
+    SideBySide,
+    /// The whole probe runs on one cluster. The experiments that it lacks follow, one after the other.
+    OneAtATime,
+}
+
 /// A run that has yet to get its place in the campaign.
 pub(super) struct Unplaced {
     pub(super) variant: Workload,
@@ -69,8 +78,17 @@ impl LiveCampaign {
         &self,
         (whole, experiments): (&Workload, &[ExperimentRun]),
         (seed, dir): (Seed, &Path),
-        company: &Company,
+        (clusters, company): (Clusters, &Company),
     ) -> Result<(Vec<Unplaced>, Vec<Experiment>)> {
+        let mut failed = Vec::new();
+        if clusters == Clusters::OneAtATime {
+            let dir = dir.with_file_name(format!("{seed}-probe"));
+            let _ = fs::remove_dir_all(&dir);
+            let Some(finished) = self.run(whole, seed, &dir)? else {
+                return Ok((Vec::new(), Vec::new()));
+            };
+            failed.push(Unplaced { variant: whole.clone(), finished, dir });
+        }
         let dir_of =
             |run: &ExperimentRun| dir.with_file_name(format!("{seed}-{}", run.experiment.name()));
         let work = |run: &ExperimentRun, on_start: &dyn Fn()| {
@@ -80,9 +98,10 @@ impl LiveCampaign {
         let last_start = Instant::now() + Duration::from_nanos(whole.clients.time_limit);
         let goes_on =
             |_: &[&ExperimentRun]| !self.cancel.is_requested() && Instant::now() < last_start;
-        let mut results = company
-            .beside_others(|| side_by_side::start_each(experiments, usize::MAX, &work, &goes_on));
-        if whole.own_server().is_some() {
+        let most = if clusters == Clusters::OneAtATime { 1 } else { usize::MAX };
+        let mut results =
+            company.beside_others(|| side_by_side::start_each(experiments, most, &work, &goes_on));
+        if whole.own_server().is_some() && clusters == Clusters::SideBySide {
             self.repeat_failures_alone(
                 experiments.iter().zip(&mut results),
                 company,
@@ -91,8 +110,7 @@ impl LiveCampaign {
             )?;
         }
 
-        let (mut failed, mut others, mut untested) =
-            (Vec::<Unplaced>::new(), Vec::new(), Vec::new());
+        let (mut others, mut untested) = (Vec::new(), Vec::new());
         for (run, result) in experiments.iter().zip(results) {
             let why_untested = match result {
                 Some(Ok(Some(finished))) => {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use quorate_harness::support::time::Nanos;
+use quorate_nodes::started::power::missing_for_own_disks;
 use quorate_workload::{Aspect, Workload};
 
 use super::episodes::{OWN_FAULTS, activities_in};
@@ -34,14 +35,19 @@ impl Outline {
         time_limit: Option<Nanos>,
         choices: &Choices,
     ) -> anyhow::Result<Self> {
-        let (mut outline, machine) = (Self::default(), Machine::this());
+        let mut outline = Self::default();
+        // A dry run makes no mounts of its own, but the campaign will.
+        let machine =
+            Machine { has_own_disks: missing_for_own_disks().is_none(), ..Machine::this() };
         let deadline = time_limit.map(|time| Instant::now() + Duration::from_nanos(time));
         let whole = probe::variant(base, probe::budget(plan, base, deadline), machine);
         if let Some(whole) = whole.filter(|_| choices.activities.is_empty()) {
             outline.is_probe_alone = choices.has_one_cluster && base.own_server().is_some();
             outline.experiments = if outline.is_probe_alone {
-                let all = quorate_run::probe::Plan::in_run(&whole).experiments();
-                all.into_iter().map(quorate_run::probe::Experiment::name).collect()
+                let shared = quorate_run::probe::Plan::in_run(&whole).experiments();
+                let after = probe::experiments_after(base, &whole, machine);
+                let all = shared.into_iter().chain(after.iter().map(|run| run.experiment));
+                all.map(quorate_run::probe::Experiment::name).collect()
             } else {
                 let all = probe::experiments(base, &whole, machine);
                 all.iter().map(|run| run.experiment.name()).collect()

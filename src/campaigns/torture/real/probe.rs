@@ -95,6 +95,18 @@ pub(super) fn experiments(
     all
 }
 
+/// The runs that follow a `whole` probe on one cluster, since they would spoil that cluster.
+pub(super) fn experiments_after(
+    base: &Workload,
+    whole: &Workload,
+    machine: Machine,
+) -> Vec<ExperimentRun> {
+    let shared = probe::Plan::in_run(whole).experiments();
+    let mut all = experiments(base, whole, machine);
+    all.retain(|run| !shared.contains(&run.experiment));
+    all
+}
+
 /// What decides the sizes of the quorums of a probe, as a digest. `None` if its build has no name: only a label can tell two
 /// builds of the user's programs apart.
 pub(super) fn build_and_settings(whole: &Workload, label: &str) -> Option<String> {

@@ -21,7 +21,7 @@ use rustc_hash::FxHashSet;
 use super::company::Company;
 use super::corpus::{KnownQuorums, Recipe, Schedules};
 use super::episodes::{Episodes, Ledger};
-use super::experiments::{ExperimentRun, Unplaced, caveats_of};
+use super::experiments::{Clusters, ExperimentRun, Unplaced, caveats_of};
 use super::machine::Machine;
 use super::throttle::{Throttle, load_per_core};
 use super::{
@@ -61,8 +61,9 @@ struct Trial {
     ledger: Ledger,
     dir: PathBuf,
     begun: Instant,
-    /// The experiments of a probe, if they run side by side.
+    /// The experiments of a probe that get clusters of their own.
     experiments: Vec<ExperimentRun>,
+    clusters: Clusters,
     /// The sizes that it takes from an earlier night, instead of measuring them.
     reused: Option<KnownQuorums>,
     /// The further experiments that have failed.
@@ -82,6 +83,7 @@ impl Trial {
             dir,
             begun: Instant::now(),
             experiments: Vec::new(),
+            clusters: Clusters::SideBySide,
             reused: None,
             unplaced: Vec::new(),
             ended: Vec::new(),
@@ -207,6 +209,8 @@ impl State<'_> {
     fn with_experiments(&mut self, workload: usize, mut trial: Trial) -> Trial {
         let base = &self.plan.workloads[workload];
         if self.choices.has_one_cluster && base.own_server().is_some() {
+            trial.experiments = probe::experiments_after(base, &trial.variant, Machine::this());
+            trial.clusters = Clusters::OneAtATime;
             return trial;
         }
         trial.experiments = probe::experiments(base, &trial.variant, Machine::this());
@@ -419,8 +423,11 @@ impl LiveCampaign {
         let (place, seed) = plan.trial(trial.number);
         let (base, dir, mut variant) = (&plan.workloads[place], &trial.dir, trial.variant.clone());
         if !trial.experiments.is_empty() {
-            let (runs, ended) =
-                self.run_experiments((&variant, &trial.experiments), (seed, dir), company)?;
+            let (runs, ended) = self.run_experiments(
+                (&variant, &trial.experiments),
+                (seed, dir),
+                (trial.clusters, company),
+            )?;
             let mut runs = runs.into_iter();
             let Some(first) = runs.next() else { return Ok(None) };
             has_started.store(true, Relaxed);
