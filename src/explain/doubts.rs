@@ -143,7 +143,14 @@ pub(super) fn alternatives_of(
         Otherwise::Set(settings) => changed(&|other| {
             for dataset in &mut other.datasets {
                 let is_open = |(name, _): &&(&str, &str)| {
-                    dataset.origins.settings.get(*name) != Some(&Origin::Given)
+                    let is_it = |own: &str| {
+                        system.setting(name).is_some_and(|setting| setting.is_called(own))
+                    };
+                    !dataset
+                        .origins
+                        .settings
+                        .iter()
+                        .any(|(own, origin)| *origin == Origin::Given && is_it(own))
                 };
                 let open: Vec<_> = settings
                     .iter()

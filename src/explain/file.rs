@@ -24,6 +24,9 @@ struct File {
     datasets: Vec<Spanned<Data>>,
     #[serde(default)]
     require: Wanted,
+    /// What the user states about the clients of other clusters in its repository.
+    #[serde(rename = "levels")]
+    _levels: Option<Table>,
 }
 
 #[derive(Deserialize)]

@@ -4,9 +4,9 @@
 //!
 //! | layer | modules |
 //! |---|---|
-//! | finds all clusters, and what was not read | [`survey()`], `unread`, `native`, `code_search` |
+//! | finds all clusters, and what was not read | [`survey()`], `unread`, `native` |
 //! | parses the files once, and has the vendors' programs render overlays and charts | `loading`, `render`, `compose`, `kubernetes`, `signs` |
-//! | picks the clusters of one database | `readers`, with `members` and `risks` |
+//! | picks the clusters of one database | `readers`, with `members`, `agreement`, `clients` and `risks` |
 //! | what the files have | `repository`, `process`, `pods`, `tree` |
 //!
 //! **This crate is internal.** Any item may change in any release. Depend on `quorate`, which exports the stable ones.
@@ -14,10 +14,9 @@
 #![expect(missing_docs, reason = "most public items are only for the other crates of Quorate")]
 #![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
-pub mod applications;
+mod agreement;
+pub mod clients;
 mod cluster;
-pub mod code;
-pub mod code_search;
 mod compose;
 pub mod fields;
 mod image;
@@ -38,7 +37,6 @@ pub mod repository;
 pub mod risks;
 mod script;
 mod services;
-mod settings;
 mod signs;
 pub mod storage;
 mod survey;

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_databases::files::file::without_colours;
 use rayon::prelude::*;
 
-use crate::paths::{beside, extension, file_name, folder};
+use crate::clients::{Found, settings};
+use crate::paths::{beside, extension, file_name, folder, is_documentation, is_test};
 use crate::process::Process;
 use crate::render::files::{Documents, Files};
 use crate::render::helm::CHART;
@@ -15,7 +16,7 @@ use crate::render::{Rendered, is_object, objects_in, render};
 use crate::repository::{Repository, is_namesake, is_of_tests, type_of};
 use crate::terraform::Source;
 use crate::tree::Tree;
-use crate::{code, compose, kubernetes, settings, signs, terraform, yaml};
+use crate::{compose, kubernetes, signs, terraform, yaml};
 
 /// Standard input and files with other names may be YAML, too.
 pub(crate) fn is_yaml(path: &str, text: &str, is_listed: bool) -> bool {
@@ -110,6 +111,7 @@ impl Repository {
         found.extend(all.settings_of_objects(&processes));
         found.retain(|(name, value)| {
             !name.starts_with("%test")
+                && (is_listed || !is_documentation(&value.path) && !is_test(&value.path))
                 && super::readers::all().any(|it| settings::is_of_client(it, name, value))
         });
         let deployers = all
@@ -227,6 +229,6 @@ pub struct Input {
     pub root: Option<PathBuf>,
     /// Whether renderers may download charts and bases.
     pub may_fetch: bool,
-    /// What [`crate::code_search::lines`] has found in the folder.
-    pub code: Vec<code::Found>,
+    /// What a search has found in the folder, and what the user states about its clients.
+    pub found: Found,
 }

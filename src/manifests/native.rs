@@ -15,6 +15,8 @@ fn is_named_like(path: &str, text: &str) -> bool {
     let name = file_name(path).to_ascii_lowercase();
     match extension(&name) {
         "out" if file_name(folder(path)).starts_with("log") => false,
+        // Helm prints these notes after an installation.
+        "txt" if name == "notes.txt" => false,
         "cql" | "txt" | "out" => true,
         "js" | "json" => text.contains("rs.initiate(") || text.contains("stateStr"),
         "properties" => {

@@ -63,7 +63,8 @@ pub(crate) const UNNAMED: &str = "*";
 
 /// Whether a file with this name is worth reading.
 pub fn may_describe(path: &str) -> bool {
-    const EXTENSIONS: [&str; 22] = [
+    const EXTENSIONS: [&str; 23] = [
+        "options",
         "jsonnet",
         "libsonnet",
         "cue",
@@ -98,4 +99,24 @@ pub fn may_describe(path: &str) -> bool {
         || file_name(path).starts_with(".env")
         || ["Kustomization", "Makefile", "hosts", "inventory"].contains(&file_name(path))
         || is_dockerfile(path)
+}
+
+/// Whether a file is prose or data, in which no client gets its settings.
+pub(crate) fn is_documentation(path: &str) -> bool {
+    const ENDINGS: &str = "md mdx markdown rst adoc tex txt out log csv tsv svg map lock sum jsonl edn html css patch diff";
+    ENDINGS.split(' ').any(|ending| ending.eq_ignore_ascii_case(extension(path)))
+        || folder(path).split('/').any(|name| ["doc", "docs"].contains(&name))
+        || ["README", "CHANGELOG", "NOTES"].contains(&file_name(path))
+}
+
+/// Whether a file is named like a test.
+pub(crate) fn is_test(path: &str) -> bool {
+    let name = file_name(path);
+    // Maven's integration tests have names such as `OrdersIT`.
+    let start = name.split('.').next().unwrap_or_default().strip_suffix("IT");
+    start.is_some_and(|start| start.ends_with(|letter: char| letter.is_ascii_lowercase()))
+        || name.starts_with("test_")
+        || ["_test.", ".test.", ".spec.", "_spec.", "Test.", "Tests."]
+            .iter()
+            .any(|part| name.contains(part))
 }

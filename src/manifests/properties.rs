@@ -8,20 +8,38 @@ use super::process::{Process, words};
 use super::reader::Reader;
 use super::tree::Tree;
 
-/// One unknown for each property that a reader neither evaluates nor knows to be harmless.
+/// One unknown for each property of these servers that a reader neither evaluates nor knows to be harmless.
 pub(super) fn unknowns(readers: &[&Reader], servers: &[&Process]) -> Vec<Unknown> {
+    let of_reader = |reader: &&Reader| {
+        let own = servers.iter().filter(|server| (reader.directories)(server).is_some());
+        // Each image has other names for the variables and the files with such options.
+        let texts = own.flat_map(|server| {
+            server
+                .variables
+                .iter()
+                .chain(&server.files)
+                .map(|(_, value)| value)
+                .chain(&server.words)
+        });
+        in_texts(reader, &texts.cloned().collect::<Vec<_>>())
+    };
+    readers.iter().flat_map(of_reader).collect()
+}
+
+/// The same for the options in some values or files.
+pub(super) fn in_texts(reader: &Reader, texts: &[Tree]) -> Vec<Unknown> {
     let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
-    for process in servers {
-        // Each image has other names for the variables with such options.
-        let given = process.variables.iter().flat_map(|(_, value)| words(value));
-        for word in given.chain(process.words.iter().cloned()) {
-            let Some(property) = word.text().strip_prefix("-D") else { continue };
-            let (name, value) = property.split_once('=').unwrap_or((property, ""));
-            let mut own =
-                readers.iter().filter(|manifests| (manifests.directories)(process).is_some());
-            let unknown = own.find_map(|manifests| (manifests.of_property)(&word, name, value));
-            all.extend(unknown.filter(|_| seen.insert(name.to_owned())));
-        }
+    for word in texts.iter().filter(|text| text.text().contains("-D")).flat_map(words) {
+        // A script may have it right after the name of a variable.
+        let text = word.text();
+        let Some(property) =
+            text.strip_prefix("-D").or(text.split_once("=-D").map(|(_, rest)| rest))
+        else {
+            continue;
+        };
+        let (name, value) = property.split_once('=').unwrap_or((property, ""));
+        let unknown = (reader.of_property)(&word.with_text(&format!("-D{property}")), name, value);
+        all.extend(unknown.filter(|_| seen.insert(name.to_owned())));
     }
     all
 }

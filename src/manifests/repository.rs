@@ -15,7 +15,7 @@ use crate::paths::{BYTES_MAX, beside, file_name, folder, nearest};
 #[derive(Default)]
 pub struct Repository {
     /// The readers of all databases.
-    pub readers: &'static [&'static Reader],
+    pub(crate) readers: &'static [&'static Reader],
     /// By path.
     pub(crate) texts: BTreeMap<String, String>,
     /// Whether the user has named each file. Files that these refer to are then read from the disk.

@@ -185,7 +185,7 @@ pub(super) enum Sign {
     /// Of an operator, or of a cloud.
     Resource,
     Chart,
-    /// A setting of a client or of a server, on which a verdict may rest.
+    /// A setting of a server, on which a verdict may rest.
     Setting,
 }
 
@@ -232,9 +232,7 @@ pub(super) fn in_text(text: &str) -> Vec<(usize, Sign)> {
                 .map(Sign::Image),
             "resource" | "Type" => is_hosted_cluster(value.split('"').next().unwrap_or_default())
                 .then_some(Sign::Resource),
-            _ => {
-                is_setting(if key == "name" { value } else { key }, value).then_some(Sign::Setting)
-            }
+            _ => is_setting(if key == "name" { value } else { key }).then_some(Sign::Setting),
         };
         all.extend(sign.map(|sign| (index + 1, sign)));
     }
@@ -253,8 +251,8 @@ fn installs_database(command: &str) -> bool {
     })
 }
 
-fn is_setting(name: &str, value: &str) -> bool {
-    super::readers::all().any(|it| (it.may_weaken)(name, value))
+fn is_setting(name: &str) -> bool {
+    super::readers::all().flat_map(|reader| reader.decisive).any(|end| name.ends_with(end))
 }
 
 /// The same in any case, and also for the databases that no reader understands.

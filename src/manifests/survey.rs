@@ -1,18 +1,20 @@
 //! Finds all clusters in some files, and gives each the settings of its clients.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use quorate_databases::cluster::{Deployment, RiskKind};
 use quorate_databases::files;
 
+use crate::clients::table::SETTINGS;
+use crate::clients::{Claim, Evidence, Found, applications, settings};
 use crate::cluster::Cluster;
 use crate::paths::{extension, file_name};
 use crate::process::Process;
-use crate::readers::all;
+use crate::readers::{METADATA, all};
 use crate::repository::{Repository, closest};
 use crate::tree::{Setting, Tree};
-use crate::{Input, applications, code, native, render, settings, signs, unread};
+use crate::{Input, clients, native, render, signs, unread};
 
 /// What was found in some files.
 #[derive(Debug, Default)]
@@ -62,22 +64,24 @@ pub fn may_hold_cluster(text: &str) -> bool {
 
 /// Finds the clusters in the files of a folder, or in those that the user has listed.
 pub fn survey(texts: BTreeMap<String, String>, mut input: Input) -> Survey {
-    let mut code = std::mem::take(&mut input.code);
+    let mut found = std::mem::take(&mut input.found);
+    for (path, text) in texts.iter().filter(|_| input.root.is_none()) {
+        found.append(Found::in_file(path, text));
+    }
     let repository = Repository::new(texts, input);
-    code.retain(|code::Found { line, .. }| !repository.is_of_tests(&line.path));
     let mut clusters: Vec<Cluster> = all().flat_map(|it| (it.clusters)(&repository)).collect();
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
     }
+    unread::withdraw_incomplete(&repository, &mut clusters);
     let clients: Vec<&Setting> = repository.settings.iter().collect();
     clusters.extend(native::clusters(
         &repository,
         &clients,
         clusters.is_empty() && repository.unread.is_empty(),
     ));
-    // A reader has understood the files that are used by now.
-    code.retain(|code::Found { line, .. }| !repository.is_used(&line.path));
-    add_clients(&repository, &mut clusters, &clients, &code);
+    keep_unparsed(&repository, &mut found);
+    add_clients(&repository, &mut clusters, &clients, &found);
     for cluster in &mut clusters {
         heed_local_volumes(&repository, cluster);
     }
@@ -131,16 +135,41 @@ pub(crate) fn heed_local_volumes(repository: &Repository, cluster: &mut Cluster)
     }
 }
 
+/// Drops what a search has found in tests, and in lines that a reader has understood.
+fn keep_unparsed(repository: &Repository, found: &mut Found) {
+    let is_read = |path: &str| repository.is_used(path);
+    found.lines.retain(|(_, line)| !repository.is_of_tests(&line.path) && !is_read(&line.path));
+    found.claims.retain(|Claim { name, line, evidence, .. }| {
+        let is_parsed = |(key, value): &Setting| {
+            (&value.path, value.line) == (&line.path, line.line)
+                && !SETTINGS[*name].mentions(&format!("{key}={}", value.text()), true).is_empty()
+        };
+        let is_of_server = || {
+            repository
+                .texts
+                .get(&*line.path)
+                .is_some_and(|text| files::system_of(&line.path, text).is_some())
+        };
+        // What a template leaves open is parsed once it is rendered.
+        let is_settled =
+            is_read(&line.path) && (matches!(evidence, Evidence::Open) || is_of_server());
+        !repository.is_of_tests(&line.path)
+            && !is_settled
+            && !repository.settings.iter().any(is_parsed)
+    });
+}
+
 /// Gives the settings of each client to the nearest clusters of its database.
 pub(crate) fn add_clients(
     repository: &Repository,
     clusters: &mut [Cluster],
     clients: &[&Setting],
-    code: &[code::Found],
+    found: &Found,
 ) {
     for manifests in all() {
         let is_own = |deployment: &Deployment| {
             manifests.database.settings.iter().any(|system| system.name == deployment.system)
+                && (deployment.system != "mongodb" || deployment.datasets[0].name != METADATA)
         };
         let own: Vec<usize> = (0..clusters.len())
             .filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own))
@@ -181,6 +210,7 @@ pub(crate) fn add_clients(
         }
         let places: Vec<(usize, Tree)> =
             own.iter().map(|it| (*it, clusters[*it].place.clone())).collect();
+        let mut claims = BTreeMap::<usize, Vec<Claim>>::new();
         for (place, settings) in by_cluster {
             let has_setting =
                 |process: &Process| settings.iter().any(|(_, it)| it.path == process.place.path);
@@ -191,29 +221,40 @@ pub(crate) fn add_clients(
             let containers: Vec<&Process> = repository.processes.iter().filter(is_beside).collect();
             let (applications, deployment) =
                 (applications::of(&settings, &containers), &mut clusters[place].deployment);
-            if let Ok(Err(why)) =
-                deployment.as_mut().map(|it| (manifests.add_clients)(it, &applications))
-            {
-                *deployment = Err(why);
+            match deployment.as_mut().map(|it| (manifests.add_clients)(it, &applications)) {
+                Ok(Ok(own)) => drop(claims.insert(place, own)),
+                Ok(Err(why)) => *deployment = Err(why),
+                Err(_) => {}
             }
         }
-        let real: Vec<_> = places.iter().filter(|(place, _)| !clusters[*place].is_single).collect();
-        let mut seen = BTreeSet::new();
-        for code::Found { line, of_driver, .. } in
-            code.iter().filter(|found| found.words == manifests.words)
-        {
-            for (place, _) in closest(line, real.iter().copied(), |(_, it)| it) {
-                let Ok(deployment) = &mut clusters[*place].deployment else { continue };
-                let known = deployment.knowledge.unknowns.len();
-                match of_driver {
-                    Some(unknown) => deployment.knowledge.unknowns.push(unknown.clone()),
-                    None => (manifests.add_code)(deployment, line),
-                }
-                // The first such line of a file stands for the others.
-                let unknowns = &mut deployment.knowledge.unknowns;
-                if unknowns.len() > known && !seen.insert((*place, unknowns[known].key.clone())) {
-                    unknowns.truncate(known);
-                }
+        let real: Vec<_> = places
+            .iter()
+            .filter(|(place, _)| repository.is_listed || !clusters[*place].is_single)
+            .collect();
+        let near = |line: &Tree| closest(line, real.iter().copied(), |(_, cluster)| cluster);
+        let database = manifests.name();
+        for claim in found.claims.iter().filter(|claim| SETTINGS[claim.name].database == database) {
+            let mut own = match &claim.evidence {
+                Evidence::Stated(path, _) => near(&Tree::of_file(path, "")),
+                _ => near(&claim.line),
+            };
+            own.extend(real.iter().filter(|(_, cluster)| claim.covers(cluster.home())));
+            for (place, _) in own {
+                claims.entry(*place).or_default().push(claim.clone());
+                repository.mark(&claim.line);
+            }
+        }
+        for (place, claims) in claims {
+            if let Ok(deployment) = &mut clusters[place].deployment {
+                clients::add(deployment, &claims, repository.is_listed);
+            }
+        }
+        for (_, line) in found.lines.iter().filter(|(own, _)| *own == database) {
+            for (place, _) in near(line) {
+                clusters[*place]
+                    .deployment
+                    .iter_mut()
+                    .for_each(|own| (manifests.add_code)(own, line));
                 repository.mark(line);
             }
         }

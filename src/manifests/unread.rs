@@ -420,6 +420,32 @@ fn resemblance(process: &Process) -> Option<&'static str> {
         .or(process.variables.iter().filter_map(|it| signs::product(&it.0)).find(has_variables))
 }
 
+/// A cluster is not judged without a process that seems to be one of its servers, but that no reader could take.
+pub(super) fn withdraw_incomplete(repository: &Repository, clusters: &mut [Cluster]) {
+    for process in repository.processes.iter().filter(|process| !repository.has_taken(process)) {
+        let stem = process
+            .name
+            .trim_end_matches(|letter: char| letter.is_ascii_digit() || "-_".contains(letter));
+        let is_own = |cluster: &&mut Cluster| {
+            cluster.name == stem
+                && cluster.place.path == process.place.path
+                && cluster.deployment.is_ok()
+        };
+        let is_unknown =
+            process.image.contains('$') || process.is_built || process.has_foreign_image();
+        if let Some(cluster) =
+            clusters.iter_mut().find(is_own).filter(|_| is_unknown && stem != process.name)
+        {
+            let why = format!(
+                "it is unknown whether {} is a member, since its image is unknown; name the image of the others, or accept this finding",
+                process.name
+            );
+            (cluster.deployment, cluster.is_single) = (Err(process.place.wrong(why)), false);
+            repository.mark_process(process);
+        }
+    }
+}
+
 /// Several processes that seem to be servers of one database, but that are in no cluster.
 fn look_alikes(repository: &Repository) -> Vec<Cluster> {
     let left = repository

@@ -103,6 +103,14 @@ pub fn embedded(text: &Tree) -> Result<Vec<Tree>, String> {
     })
 }
 
+/// The last value with a name at any depth of a file, which may stand within another one. It is missing if the file is no YAML.
+pub(crate) fn entry(file: &Tree, name: &str) -> Tree {
+    let documents =
+        file.text().contains(name).then(|| embedded(file).ok()).flatten().unwrap_or_default();
+    let found = documents.iter().flat_map(Tree::descendants).filter(|(own, _)| own == name).last();
+    found.map_or_else(|| file.with(Kind::Missing), |(_, value)| value.clone())
+}
+
 /// The documents of a file. It may have what the standard forbids, but the programs that read such files accept.
 pub fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
     const REPAIRS_MAX: usize = 200;

@@ -597,6 +597,9 @@ struct RawWorkload {
     other_faults: Option<Field<toml::Value>>,
     #[serde(default)]
     require: Wanted,
+    /// What the user states about the clients in a repository. Only a gate on its files reads that.
+    #[serde(rename = "levels")]
+    _levels: Option<toml::Table>,
     /// What a campaign has recorded about a finding. It has no effect on a run.
     #[serde(rename = "finding")]
     _finding: Option<toml::Table>,

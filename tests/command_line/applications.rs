@@ -193,12 +193,12 @@ fn the_files_of_the_cluster_are_understood_or_named() {
 }
 
 #[test]
-fn a_program_with_a_driver_is_named_unless_its_levels_are_seen_to_be_enough() {
+fn no_level_in_code_vouches_for_a_driver_with_a_weak_default() {
     // Each has its endings, its import, and how it sets the level of all requests.
     let programs = [
         (
             "py pyw ipynb",
-            "from cassandra.cluster import Cluster",
+            "from cassandra.cluster import Cluster; Cluster()",
             "session.default_consistency_level = ConsistencyLevel.LEVEL",
         ),
         (
@@ -218,7 +218,7 @@ fn a_program_with_a_driver_is_named_unless_its_levels_are_seen_to_be_enough() {
         ),
         (
             "cs",
-            "using Cassandra;",
+            "using Cassandra; Cluster.Builder();",
             "WithQueryOptions(options.SetConsistencyLevel(ConsistencyLevel.LEVEL))",
         ),
     ];
@@ -237,12 +237,9 @@ fn a_program_with_a_driver_is_named_unless_its_levels_are_seen_to_be_enough() {
         driver(&shell, "");
         let setter = if level.is_empty() { String::new() } else { setter.replace("LEVEL", level) };
         put(&shell, &format!("tools/{name}"), &format!("{import}\n// cassandra\n{setter}\n"));
-        let is_enough = level.ends_with("QUORUM");
-        assert_eq!(
-            gate(&shell, if is_enough { 0 } else { 2 }).contains(&name),
-            !is_enough,
-            "{name}: {setter}"
-        );
+        assert!(gate(&shell, 2).contains(&name), "{name}: {setter}");
+        shell.write("quorate.toml", "levels.tools.consistency = 'QUORUM'");
+        gate(&shell, if level.ends_with("ONE") { 2 } else { 0 });
         shell
             .quorate("explain --from . --consistency weakly-regular --read QUORUM --write QUORUM")
             .ends(0);
@@ -254,7 +251,11 @@ fn many_files_with_a_strong_level_leave_nothing_open() {
     let shell = cassandra(&["east"], "");
     driver(&shell, "");
     for number in 0..20 {
-        put(&shell, &format!("worker/part{number}.go"), "import \"github.com/gocql/gocql\"\n");
+        put(
+            &shell,
+            &format!("worker/part{number}.go"),
+            "import \"github.com/gocql/gocql\"\ngocql.NewCluster()",
+        );
     }
     gate(&shell, 0);
 }
@@ -405,7 +406,7 @@ fn no_assumed_topic_or_level_decides_while_code_shows_a_real_one() {
             "send.py",
             "from kafka import KafkaProducer\nKafkaProducer()".to_owned(),
             2,
-            "send.py:1",
+            "send.py:2",
         ),
         (SAFE, "Send.java", "// kafka\nall.put(ACKS_CONFIG, chosen);".to_owned(), 2, "Send.java:2"),
     ] {

@@ -112,6 +112,7 @@ mod usual_safe_settings;
 mod versions;
 #[cfg(unix)]
 mod views;
+mod vouching;
 mod widths;
 mod workloads;
 mod worse_nights;

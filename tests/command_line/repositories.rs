@@ -150,7 +150,7 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
         ("cache.tf", "resource \"aws_elasticache_replication_group\" \"c\" {}\n"),
         ("install.sh", "helm upgrade --install q vendor/kafka --set password=hunter2\n"),
         ("hosts", "[zookeeper]\nz1 password=hunter2\nz2\n"),
-        ("application.yml", "kafka:\n  acks: 1\n broken: [\n"),
+        ("broker.yml", "kafka:\n  min.insync.replicas: 1\n broken: [\n"),
         (
             "shell.yaml",
             "services:\n  e: { image: etcd, scale: 3, command: [sh, -c, etcd, '--initial-cluster=a=1,b=2,c=3'] }\n",
@@ -206,7 +206,7 @@ fn a_built_image_gets_the_answer_of_the_same_files_in_mounts() {
         (rules, report["clusters"][0]["nodes"].clone())
     };
     for quorum in [2, 4] {
-        let plain = format!("sentinel monitor m a 6379 {quorum}\n");
+        let plain = format!("sentinel resolve-hostnames yes\nsentinel monitor m a 6379 {quorum}\n");
         let mounted = format!(
             "{servers}    image: redis\n    command: redis-sentinel /s.conf\n    volumes: ['./s.conf:/s.conf']\n"
         );
@@ -225,7 +225,7 @@ fn a_built_image_gets_the_answer_of_the_same_files_in_mounts() {
                 let dockerfile = format!(
                     "ARG BASE=redis\nFROM $BASE AS first\nENV A=1 Q={quorum}\nFROM first AS last\n{steps}\n"
                 );
-                let script = "cat > /t.conf <<END\nsentinel monitor m a 6379 ${Q:-1}\nEND\nexec redis-server /t.conf \\\n  --sentinel\n";
+                let script = "cat > /t.conf <<END\nsentinel resolve-hostnames yes\nsentinel monitor m a 6379 ${Q:-1}\nEND\nexec redis-server /t.conf \\\n  --sentinel\n";
                 let compose = format!("{servers}    build: {build}\n");
                 let files = [
                     ("compose.yaml", &*compose),
@@ -599,7 +599,8 @@ fn an_ensemble_only_passes_if_its_image_opens_a_port_for_clients() {
 
 #[test]
 fn redis_is_one_cluster_however_its_services_are_divided_between_two_machines() {
-    let sentinel = "redis-server --sentinel monitor shop first 6379 2";
+    let sentinel =
+        "redis-server --sentinel monitor shop first 6379 2 --sentinel resolve-hostnames yes";
     let others = ["redis-server --replicaof first 6379", sentinel, sentinel, sentinel];
     for division in 0..1 << others.len() {
         let mut files = [json!({ "first": { "image": "redis" } }), json!({})];

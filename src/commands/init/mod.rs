@@ -64,7 +64,13 @@ pub fn write_job(args: &Init) -> Result<Written> {
     let paths = [own_file.unwrap_or(USUAL_FILE), service.path()].map(PathBuf::from);
     // The user's own workload is never replaced.
     let written = &paths[usize::from(own_file.is_some())..];
-    if let Some(path) = written.iter().find(|path| path.exists() && !args.force) {
+    // What the user has stated about clients stays.
+    let old = quorate_harness::support::text::read(Path::new(USUAL_FILE)).unwrap_or_default();
+    let (stated, others): (Vec<&str>, Vec<&str>) =
+        old.lines().partition(|line| line.starts_with("levels."));
+    let only_states = !stated.is_empty() && others.iter().all(|line| line.trim().is_empty());
+    let may_replace = |path: &Path| args.force || only_states && path == Path::new(USUAL_FILE);
+    if let Some(path) = written.iter().find(|path| path.exists() && !may_replace(path)) {
         bail!("{} exists; expected --force to replace it", path.display());
     }
     let checkout = args.checkout()?;
@@ -73,7 +79,10 @@ pub fn write_job(args: &Init) -> Result<Written> {
         Some(path) => (Subject::Own(path.to_owned()), None),
         None => args.subject(&clusters)?,
     };
-    let (found, workload) = (subject.about()?, workload::text(&subject, args)?);
+    let (found, mut workload) = (subject.about()?, workload::text(&subject, args)?);
+    if own_file.is_none() && !stated.is_empty() {
+        workload = format!("{}\n\n{workload}", stated.join("\n"));
+    }
     // Nothing is written that would not run. Containers without a URL are only known once they run.
     let file = File::parse(&paths[0], &workload)?;
     if subject.url().is_some() || file.location()?.is_none() {
@@ -107,7 +116,7 @@ pub fn write_job(args: &Init) -> Result<Written> {
     for (path, text) in
         paths.iter().zip([&workload, &job.text()]).filter(|(path, _)| written.contains(path))
     {
-        if args.force && path.exists() { edit(path, text)? } else { write_new(path, text)? }
+        if may_replace(path) && path.exists() { edit(path, text)? } else { write_new(path, text)? }
     }
     if !Path::new(KNOWN).exists() {
         write_new(Path::new(KNOWN), NO_KNOWN_FINDINGS)?;

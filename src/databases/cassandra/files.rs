@@ -41,15 +41,20 @@ fn is_yaml(file: File<'_>) -> bool {
         || file.lines().any(|line| is_of_yaml(line.text))
 }
 
-fn read(files: &[File<'_>]) -> Result<Deployment, String> {
+/// The text of each file, with YAML in its usual form.
+fn usual_texts(files: &[File<'_>]) -> Vec<String> {
     let form =
         |file: &File<'_>| is_yaml(*file).then(|| super::yaml::in_usual_form(file.text)).flatten();
-    let forms: Vec<Option<String>> = files.iter().map(form).collect();
-    let files = files.iter().zip(&forms);
-    let files: Vec<File<'_>> = files
-        .map(|(file, form)| File { text: form.as_deref().unwrap_or(file.text), ..*file })
-        .collect();
-    let files = &files[..];
+    files.iter().map(|file| form(file).unwrap_or_else(|| file.text.to_owned())).collect()
+}
+
+fn with_texts<'a>(files: &[File<'a>], texts: &'a [String]) -> Vec<File<'a>> {
+    files.iter().zip(texts).map(|(file, text)| File { text, ..*file }).collect()
+}
+
+fn read(files: &[File<'_>]) -> Result<Deployment, String> {
+    let texts = usual_texts(files);
+    let files = &with_texts(files, &texts)[..];
     let mut deployment = Deployment::default();
     let status = Status::read(files, &mut deployment.notes)?;
     with_status(files, status, deployment)
@@ -57,9 +62,10 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
 
 /// The keyspaces and the settings in these files, on nodes that a manifest describes.
 pub fn on_nodes(files: &[File<'_>], nodes: Vec<Node>) -> Result<Deployment, String> {
+    let texts = usual_texts(files);
     let mut status = Status::default();
     status.nodes = nodes;
-    with_status(files, status, Deployment::default())
+    with_status(&with_texts(files, &texts), status, Deployment::default())
 }
 
 fn with_status(

@@ -78,8 +78,10 @@ impl<'a> Parser<'a> {
     /// Skips spaces, comments and then `sign`, if that follows.
     fn take(&mut self, sign: &str) -> bool {
         self.rest = self.rest.trim_start_matches(is_blank);
-        while self.rest.starts_with("//") {
-            self.rest = self.rest.split_once('\n').map_or("", |(_, rest)| rest.trim_start());
+        while let Some((_, end)) =
+            [("//", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| self.rest.starts_with(start))
+        {
+            self.rest = self.rest.split_once(end).map_or("", |(_, rest)| rest.trim_start());
         }
         self.rest.strip_prefix(sign).map(|rest| self.rest = rest).is_some()
     }

@@ -6,9 +6,10 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use quorate_harness::support::wording::some_of;
+use quorate_manifests::clients::{FILE, Found};
 use quorate_manifests::paths::{BYTES_MAX, extension, file_name};
 use quorate_manifests::tree::Tree;
-use quorate_manifests::{Cluster, Input, Skip, code};
+use quorate_manifests::{Cluster, Input, Skip};
 use rayon::prelude::*;
 use walkdir::{DirEntry, WalkDir};
 
@@ -48,6 +49,22 @@ fn suspect(root: &Path, path: &str) -> Option<Tree> {
         && File::open(whole).and_then(|it| it.take(16 * BYTES_MAX).read_to_end(&mut bytes)).is_ok();
     let text = String::from_utf8_lossy(&bytes);
     (!is_seen || quorate_manifests::may_hold_cluster(&text)).then(|| Tree::of_file(path, &text))
+}
+
+/// Whether a file is a workload, a job or a result of Quorate. Its settings are those of a test.
+fn is_of_quorate(path: &Path, text: &str) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let has_table = || {
+        text.lines()
+            .any(|line| ["[like]", "[system]", "[[accept]]", "[[known]]"].contains(&line.trim()))
+    };
+    let is_result = |folder: &Path| {
+        ["run.json", "campaign.json"].iter().any(|name| folder.join(name).is_file())
+    };
+    name.contains("quorate.")
+        || extension(&name) == "toml" && (file::is_deployment(text) || has_table())
+        || ["json", "toml"].contains(&extension(&name))
+            && path.ancestors().skip(1).take(3).any(is_result)
 }
 
 impl Checkout {
@@ -103,15 +120,21 @@ impl Checkout {
                 Err(why) => unread.extend(suspect(root, &path).map(|file| (file, why))),
             }
         }
-        let of_code = |path: &PathBuf| {
-            let name = Some(relative(path)).filter(|name| code::is_code(name))?;
-            let text = text_of(path).ok().filter(|text| !examples.contains(&(&name, text)))?;
-            Some(quorate_manifests::code_search::lines(&name, &text))
+        let search = |path: &PathBuf| {
+            let (name, text) = (relative(path), text_of(path).ok()?);
+            let is_client = !is_of_quorate(path, &text) && !examples.contains(&(&name, &text));
+            is_client.then(|| Found::in_file(&name, &text))
         };
-        let mut code: Vec<_> = paths.par_iter().filter_map(of_code).flatten().collect();
-        code.sort_by_key(|found| found.line.path.clone());
+        paths.sort();
+        let mut found = Found::stated(root, &texts.get(FILE).cloned().unwrap_or_default())?;
+        paths
+            .par_iter()
+            .filter_map(search)
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|own| found.append(own));
         let mut checkout =
-            Self::of_texts(texts, Input { root: Some(root.to_owned()), may_fetch, code });
+            Self::of_texts(texts, Input { root: Some(root.to_owned()), may_fetch, found });
         let unread = unread.into_iter().map(|(file, why)| {
             Cluster::new(
                 file_name(&file.path),

@@ -500,7 +500,12 @@ impl Lint<'_> {
             Outcome::Inconclusive(open) => open.clone(),
             Outcome::Failed(_) => self.doubts(judged, deployment, system),
         };
+        let mut settings = BTreeSet::new();
         for unknown in open {
+            // The reader's own unknown comes first, and its remedy fits a repository.
+            if matches!(unknown.otherwise, Otherwise::Setting(option) if !settings.insert(option)) {
+                continue;
+            }
             let key = key::of_unknown(&unknown, deployment);
             let (origin, digest) = unknown.cause.unzip();
             let text = format!("it is unknown whether {}", unknown.assumed);

@@ -1,16 +1,16 @@
 //! Cassandra in a repository: containers, the resources of K8ssandra, and the consistency levels of drivers.
 
 mod clients;
-mod code;
 mod k8ssandra;
 mod transactions;
 
 use quorate_databases::cassandra::logins::{self, KEYSPACE};
-use quorate_databases::cassandra::{cql, files};
+use quorate_databases::cassandra::{cql, files, yaml};
 use quorate_databases::cluster::{Deployment, Otherwise, Source, Unknown};
 use quorate_databases::files::file::File;
 use quorate_databases::topology::{Node, Origin};
 
+use crate::clients::statement;
 use crate::paths::{extension, folder, nearest};
 use crate::pods::Pods;
 use crate::process::{Process, grouped, host};
@@ -19,7 +19,7 @@ use crate::repository::Repository;
 use crate::risks::add_risks;
 use crate::storage::Directory;
 use crate::tree::Tree;
-use crate::{Cluster, properties};
+use crate::{Cluster, agreement, properties};
 
 pub(super) const READER: Reader = Reader {
     database: &quorate_databases::cassandra::DATABASE,
@@ -27,21 +27,17 @@ pub(super) const READER: Reader = Reader {
     directories,
     clusters,
     is_of_client: |name, _| clients::is_of_client(name),
-    may_weaken: |name, value| {
-        clients::LEVELS[..clients::WEAK].iter().any(|it| it.eq_ignore_ascii_case(value))
-            && name.to_ascii_lowercase().contains("consistency")
-    },
-    add_clients: clients::add,
+    add_clients: |deployment, applications| Ok(clients::add(deployment, applications)),
     driver_words: &["gocql", "cqlsession", "cqltemplate", "cqlsh", "xandra"],
-    drivers: &code::DRIVERS,
     of_property,
-    is_in_code: code::is_in_code,
-    add_code: code::add,
+    is_in_code: transactions::is_in_code,
+    add_code: transactions::add_code,
     logins: &[["CASSANDRA_PASSWORD", "CASSANDRA_USER", "cassandra"]],
+    ..Reader::BASE
 };
 
 fn of_property(word: &Tree, name: &str, value: &str) -> Option<Unknown> {
-    const HARMLESS: &str = "jmx. logdir ring_delay_ms skip_wait_for_gossip_to_settle superuser_setup_delay_ms available_processors \
+    const HARMLESS: &str = "jmx. logdir storagedir ring_delay_ms skip_wait_for_gossip_to_settle superuser_setup_delay_ms available_processors \
         initial_token native_transport_port max_queued_native_transport_requests libjemalloc disable_auth_caches_remote_configuration \
         boot_without_jna expiration_date_overflow_policy";
     match (name, value) {
@@ -89,6 +85,42 @@ fn seeds(process: &Process) -> Tree {
     process.option("seeds").or(process.any_variable(&["CASSANDRA_SEEDS", "SEEDS"]))
 }
 
+fn cluster_name(process: &Process) -> Tree {
+    let given = process
+        .any_variable(&["CASSANDRA_CLUSTER_NAME", "CLUSTER_NAME"])
+        .or(process.option("cluster-name"));
+    given.or(process.configured("cluster_name"))
+}
+
+/// What keeps these servers from being one cluster.
+fn disagreement(servers: &[&Process]) -> Option<Unknown> {
+    // A server that only has itself as a seed waits for the others to call it.
+    let is_apart = |server: &&&Process| {
+        let names = |one: &Process, other: &Process| {
+            seeds(one).text().split(',').any(|seed| other.is_at(host(seed)))
+        };
+        let mut others = servers.iter().filter(|other| other.name != server.name);
+        let is_own_seed = seeds(server).text().split(',').all(|seed| server.is_at(host(seed)));
+        let is_unrelated = |other: &&Process| {
+            seeds(other).exists() && !seeds(other).text().contains('$') && !names(other, server)
+        };
+        servers.len() > 1 && is_own_seed && others.all(is_unrelated)
+    };
+    let alone = servers.iter().find(is_apart).map(|server| {
+        let assumed =
+            format!("{} joins, since it is its only seed, and no other server's", server.name);
+        seeds(server)
+            .doubt(assumed, "give it the seeds of the others")
+            .keyed(format!("own-seed {}", server.name))
+    });
+    agreement::same(
+        "cluster name",
+        "Test Cluster",
+        servers.iter().map(|server| (*server, cluster_name(server))),
+    )
+    .or(alone)
+}
+
 /// Nodes with the files that have their settings, and the pods of an operator.
 struct Found<'a> {
     name: String,
@@ -96,12 +128,22 @@ struct Found<'a> {
     nodes: Result<(Vec<Node>, Vec<Tree>), String>,
     processes: Vec<&'a Process>,
     pods: Vec<Pods>,
+    /// The values of an operator's resources, among which are options of the JVM.
+    options: Vec<Tree>,
 }
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
     let servers = repository.processes.iter().filter(|it| is_server(it));
-    let groups = grouped(servers, |it| {
-        it.any_variable(&["CASSANDRA_CLUSTER_NAME", "CLUSTER_NAME"]).text().to_owned()
+    // A server belongs to the cluster of its seed, so that another name is a disagreement and not a second cluster.
+    let groups = grouped(servers.clone(), |server| {
+        let first = seeds(server)
+            .text()
+            .split(',')
+            .map(|seed| host(seed).to_owned())
+            .min()
+            .unwrap_or_default();
+        let seed = servers.clone().find(|other| other.scope == server.scope && other.is_at(&first));
+        cluster_name(seed.unwrap_or(server)).text().to_owned()
     });
     let of_processes = |processes: Vec<_>| Found {
         name: String::new(),
@@ -109,6 +151,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         nodes: in_containers(&processes),
         processes,
         pods: Vec::new(),
+        options: Vec::new(),
     };
     let found: Vec<Found<'_>> =
         groups.into_iter().map(of_processes).chain(k8ssandra::clusters(repository)).collect();
@@ -126,15 +169,28 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         }
     }
     let cluster = |(found, schema): (Found<'_>, Vec<Tree>)| {
-        let mut deployment = found
-            .nodes
-            .and_then(|(nodes, settings)| deployment(nodes, &[schema, settings].concat()));
+        let mut deployment = found.nodes.and_then(|(nodes, settings)| {
+            deployment(nodes, &[schema, settings].concat(), repository.is_listed)
+        });
         if let Ok(deployment) = &mut deployment {
             doubt_scripted_logins(repository, &found.place, deployment);
+            deployment.knowledge.unknowns.extend(disagreement(&found.processes));
+            deployment.knowledge.unknowns.extend(found.processes.iter().find_map(|server| {
+                let flag = server.option("unsafe-bypass-fsync");
+                let is_set = flag.exists() && flag.truth("") != Ok(Some(false));
+                is_set.then(|| {
+                    properties::doubt(
+                        &flag,
+                        "unsafe-bypass-fsync",
+                        "writes reach a disk".to_owned(),
+                    )
+                })
+            }));
         }
         if found.processes.is_empty() {
             if let Ok(it) = &mut deployment {
                 add_risks(it, &found.pods);
+                it.knowledge.unknowns.extend(properties::in_texts(&READER, &found.options));
                 let auth = found.place.at("spec.auth");
                 if found.place.get("kind").is("K8ssandraCluster") && !auth.is("false") {
                     logins::add_of_operator(it, auth.or(found.place.clone()).origin());
@@ -187,7 +243,7 @@ fn doubt_scripted_logins(repository: &Repository, cluster: &Tree, deployment: &m
     }
 }
 
-fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
+fn deployment(nodes: Vec<Node>, files: &[Tree], is_listed: bool) -> Result<Deployment, String> {
     // Empty lines keep the numbers of a text within another file.
     let texts: Vec<String> =
         files.iter().map(|file| "\n".repeat(file.line.saturating_sub(1)) + file.text()).collect();
@@ -211,9 +267,10 @@ fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
     deployment.knowledge.unknowns.retain(is_open);
     deployment.knowledge.fixes.extend(clients::FIXES);
     // Most drivers default to LOCAL_ONE, so no pass may rest on the QUORUM that an answer assumes.
-    let remedy = "add the configuration of the driver, or use --read and --write";
+    let remedy =
+        format!("look up their level; {}", statement(is_listed, ".", "consistency", "QUORUM"));
     let unknown = |option| {
-        Unknown::new(format!("clients {option} at QUORUM"), remedy, Otherwise::Setting(option))
+        Unknown::new(format!("clients {option} at QUORUM"), &remedy, Otherwise::Setting(option))
     };
     deployment.knowledge.unknowns.extend(["read", "write"].map(unknown));
     Ok(deployment)
@@ -247,7 +304,7 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
         let snitch = process
             .option("endpoint-snitch")
             .or(variable(&["CASSANDRA_ENDPOINT_SNITCH", "SNITCH"]))
-            .or(in_file("endpoint_snitch"));
+            .or(process.configured("endpoint_snitch"));
         // The default snitch ignores both. Google's sample image sets another one whenever they are given.
         let is_placed = snitch.text().contains("Gossiping")
             || process.image.contains("google-samples")
@@ -276,9 +333,15 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
         settings.extend(
             files
                 .into_iter()
-                .filter(|file| extension(&file.path) != "properties" && file.text().contains(": "))
+                .filter(|file| extension(&file.path) != "properties" && file.text().contains(':'))
                 .cloned(),
         );
+        // Bitnami's image writes these variables into cassandra.yaml.
+        for (name, value) in process.variables.iter().filter(|_| process.is_of_bitnami()) {
+            let key = name.strip_prefix("CASSANDRA_CFG_YAML_").map(str::to_ascii_lowercase);
+            let key = key.filter(|key| yaml::assumption(key, value.text()).is_some());
+            settings.extend(key.map(|key| value.with_text(&format!("{key}: {}", value.text()))));
+        }
         let authenticator =
             process.variable("CASSANDRA_AUTHENTICATOR").or(process.option("authenticator"));
         if process.is_of_bitnami() && !authenticator.exists()

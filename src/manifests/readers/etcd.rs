@@ -1,10 +1,12 @@
 //! etcd in containers. Its options and its variables mean the same in every image.
 
+use quorate_databases::cluster::Unknown;
 use quorate_databases::topology::Node;
 
 use crate::Cluster;
+use crate::agreement::{self, plain};
 use crate::members::{Store, absent, described};
-use crate::process::{Process, grouped};
+use crate::process::{Process, grouped, host};
 use crate::reader::Reader;
 use crate::repository::Repository;
 use crate::storage::Directory;
@@ -56,10 +58,7 @@ fn setting(process: &Process, name: &str) -> Tree {
     else {
         return given(name);
     };
-    let values = file.lines().filter_map(|line| {
-        Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim()))
-    });
-    values.last().unwrap_or_else(|| process.variable(""))
+    crate::yaml::entry(file, name).or(process.variable(""))
 }
 
 /// The names in its list of members; none if a script makes the list.
@@ -132,6 +131,33 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
     Ok(nodes)
 }
 
+/// What keeps these servers from being one cluster.
+pub(super) fn disagreement(servers: &[&Process]) -> Option<Unknown> {
+    let of = |name: &'static str| {
+        servers.iter().map(move |server| (*server, plain(&setting(server, name))))
+    };
+    // A member that joins later gets the token from the others, and has a longer list.
+    let is_founder =
+        |(server, _): &(&Process, Tree)| !setting(server, "initial-cluster-state").is("existing");
+    let mut all = vec![
+        agreement::same(
+            "initial-cluster-token",
+            "etcd-cluster",
+            of("initial-cluster-token").filter(is_founder),
+        ),
+        agreement::same("initial-cluster", "", of("initial-cluster").filter(is_founder)),
+        agreement::distinct("name", of("name")),
+        agreement::distinct("initial-advertise-peer-urls", of("initial-advertise-peer-urls")),
+    ];
+    for server in servers {
+        let list = plain(&setting(server, "initial-cluster"));
+        let entries = list.text().split(',').filter_map(|entry| entry.split_once('='));
+        let entries: Vec<(&str, &str)> = entries.map(|(name, url)| (name, host(url))).collect();
+        all.push(agreement::listed(server, ("name", &plain(&setting(server, "name"))), &entries));
+    }
+    all.into_iter().flatten().next()
+}
+
 /// The etcd that a client reaches at some of these hosts: its processes, and its nodes.
 pub(super) fn members_at<'a>(
     repository: &'a Repository,
@@ -150,6 +176,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     let cluster = |servers: Vec<&Process>| {
         let deployment = nodes(&servers).map(|nodes| {
             let mut deployment = described("etcd", nodes);
+            deployment.knowledge.unknowns.extend(disagreement(&servers));
             for (name, assumed) in [
                 ("unsafe-no-fsync", "writes reach a disk"),
                 ("force-new-cluster", "the members stay one cluster"),
@@ -157,7 +184,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
                 let set = servers
                     .iter()
                     .map(|it| setting(it, name))
-                    .find(|it| it.exists() && !it.is("false"));
+                    .find(|flag| flag.exists() && flag.truth(name) != Ok(Some(false)));
                 deployment.knowledge.unknowns.extend(set.map(|place| {
                     place.doubt(assumed, format!("remove {name}")).keyed(format!("flag {name}"))
                 }));

@@ -1,9 +1,9 @@
 //! Kafka in a repository: its containers, and what all its descriptions have in common.
 
-mod code;
 mod containers;
 mod strimzi;
 mod terraform;
+mod topics;
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,8 @@ use quorate_databases::kafka::properties::{
 };
 use quorate_databases::topology::{Node, Origin, Placement, Spread};
 
-use crate::applications::Application;
+use crate::clients::applications::Application;
+use crate::clients::{Claim, Evidence};
 use crate::members::described;
 use crate::reader::Reader;
 use crate::tree::{Tree, last};
@@ -37,25 +38,11 @@ pub(super) const READER: Reader = Reader {
             || uses_transactions(name, value)
             || ["bootstrap.servers", "spring.kafka.bootstrap.servers"].contains(&name)
     },
-    may_weaken: |name, value| {
-        let ends = [
-            ".acks",
-            "-acks",
-            "_ACKS",
-            "Acks",
-            "insync.replicas",
-            "INSYNC_REPLICAS",
-            "ELECTION_ENABLE",
-            "election.enable",
-        ];
-        (name == "acks" || ends.iter().any(|end| name.ends_with(end)))
-            && !["all", "-1"].contains(&value)
-    },
+    decisive: &["insync.replicas", "INSYNC_REPLICAS", "ELECTION_ENABLE", "election.enable"],
     add_clients,
     driver_words: &["sarama"],
-    drivers: &code::DRIVERS,
-    is_in_code: |line| code::acks(line).is_some() || code::creates_topic(line),
-    add_code: code::add,
+    is_in_code: topics::is_created,
+    add_code: topics::add,
     ..Reader::BASE
 };
 
@@ -66,7 +53,7 @@ const DEFAULTS: &str = "topics have the brokers' defaults";
 const NO_TOPIC: &str = "No file declares a topic, so this is about one with the brokers' defaults, such as default.replication.factor.";
 
 fn is_acks(name: &str) -> bool {
-    name == "acks"
+    ["acks", "request.required.acks"].contains(&name)
         || name.rsplit('.').next() == Some("acks")
             && ["kafka", "producer", "mp.messaging"].iter().any(|word| name.contains(word))
 }
@@ -86,37 +73,34 @@ fn uses_transactions(name: &str, value: &Tree) -> bool {
         || name.ends_with("processing.guarantee") && value.text().starts_with("exactly_once")
 }
 
-/// The weakest `acks` of any producer counts for all topics, since no file says which it writes to.
-fn add_clients(deployment: &mut Deployment, applications: &[Application]) -> Result<(), String> {
-    let settings: Vec<&(String, Tree)> = applications.iter().flat_map(|it| &it.settings).collect();
-    let mut all = Vec::new();
-    for (_, value) in settings.iter().filter(|(name, _)| is_acks(name)) {
-        all.extend(
-            value
-                .choice("acks", &ACKS)?
-                .map(|acks| (ACKS.iter().position(|it| *it == acks), acks, value)),
-        );
-    }
-    for (own, (name, value)) in
-        applications.iter().flat_map(|it| it.settings.iter().map(move |one| (it, one)))
-    {
+/// The `acks` of each producer counts for all topics, since no file says which it writes to.
+fn add_clients(
+    deployment: &mut Deployment,
+    applications: &[Application],
+) -> Result<Vec<Claim>, String> {
+    let mut claims = Vec::new();
+    for Application { settings, .. } in applications {
         let has_acks = |start: &str| {
             let covers = |other: &str| other.starts_with(start) || !other.contains(".outgoing.");
-            own.settings.iter().any(|(other, _)| is_acks(other) && covers(other))
+            settings.iter().any(|(other, _)| is_acks(other) && covers(other))
         };
-        // Unlike Kafka's own client, Quarkus has this default.
-        if channel(name, value).is_some_and(|start| !has_acks(start)) {
-            all.push((ACKS.iter().position(|it| *it == "1"), "1", value));
+        for (name, value) in settings {
+            let evidence = match value.choice("acks", &ACKS) {
+                // Unlike Kafka's own client, Quarkus has this default.
+                _ if channel(name, value).is_some_and(|start| !has_acks(start)) => {
+                    Evidence::Unset("1")
+                }
+                _ if !is_acks(name) => continue,
+                Ok(Some("-1")) => Evidence::Configured("all"),
+                Ok(Some(acks)) => Evidence::Configured(acks),
+                Ok(None) => continue,
+                Err(_) => Evidence::Open,
+            };
+            claims.push(Claim::new("acks", value, evidence));
         }
     }
-    if let Some((_, acks, value)) = all.into_iter().min_by_key(|(place, ..)| *place) {
-        for dataset in &mut deployment.datasets {
-            // With one replica, there is nothing to wait for, and no model of not waiting.
-            let is_alone = dataset.replicas.as_ref().is_some_and(|it| it.total() == 1);
-            dataset.set("acks", if is_alone && acks == "0" { "1" } else { acks }, value.origin());
-        }
-    }
-    if settings.iter().any(|(name, value)| uses_transactions(name, value)) {
+    let mut settings = applications.iter().flat_map(|application| &application.settings);
+    if settings.any(|(name, value)| uses_transactions(name, value)) {
         let log = |unknown: &Unknown| match &unknown.otherwise {
             Otherwise::Needed(log) if log.name == internal::TRANSACTIONS => {
                 Some(Dataset::clone(log))
@@ -126,7 +110,7 @@ fn add_clients(deployment: &mut Deployment, applications: &[Application]) -> Res
         deployment.dependencies.extend(deployment.knowledge.unknowns.iter().filter_map(log));
         deployment.knowledge.unknowns.retain(|unknown| log(unknown).is_none());
     }
-    Ok(())
+    Ok(claims)
 }
 
 /// A topic that a file declares.
@@ -271,7 +255,7 @@ impl Kafka<'_> {
                     "the topics are safe, which no broker creates by itself",
                     "add the files that declare them",
                 );
-                code::assume_safe_topic(&mut deployment);
+                topics::assume_safe_topic(&mut deployment);
                 deployment.knowledge.unknowns.push(unknown.keyed("undeclared-topics"));
             }
         } else if matches!(self.values(FACTOR)?[0].1, Origin::File { .. }) {

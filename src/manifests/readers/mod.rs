@@ -9,6 +9,7 @@ mod postgresql;
 mod redis;
 mod zookeeper;
 
+pub(crate) use self::mongodb::METADATA;
 use super::reader::Reader;
 
 pub(super) const ALL: [&Reader; 8] = [

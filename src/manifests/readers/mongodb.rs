@@ -6,7 +6,8 @@ use quorate_databases::cluster::{Deployment, Unknown};
 use quorate_databases::files::is_unrecognised;
 use quorate_databases::topology::{Node, Origin, Role};
 
-use crate::applications::Application;
+use crate::clients::applications::Application;
+use crate::clients::{Claim, without_comments};
 use crate::members::described;
 use crate::paths::{extension, nearest};
 use crate::process::{Process, grouped, host};
@@ -14,7 +15,7 @@ use crate::reader::Reader;
 use crate::repository::Repository;
 use crate::storage::Directory;
 use crate::tree::Tree;
-use crate::{Cluster, code};
+use crate::{Cluster, agreement};
 
 pub(super) const READER: Reader = Reader {
     database: &quorate_databases::mongodb::DATABASE,
@@ -24,30 +25,7 @@ pub(super) const READER: Reader = Reader {
     is_of_client: |_, value| {
         value.text().starts_with("mongodb://") || value.text().starts_with("mongodb+srv://")
     },
-    may_weaken: |_, value| {
-        value.starts_with("mongodb")
-            && ["?w=", "&w="].iter().any(|it| value.contains(it))
-            && !value.contains("w=majority")
-    },
     add_clients,
-    is_in_code: |line| {
-        let (line, names) = (
-            code::letters(line),
-            [
-                "writeconcern.w1",
-                "writeconcern.unacknowledged",
-                "writeconcern.acknowledged",
-                "writeconcernw1",
-                "writeconcernw0",
-            ],
-        );
-        names.iter().any(|name| line.contains(name))
-    },
-    add_code: |deployment, line| {
-        let unknown = (deployment.datasets[0].name != METADATA)
-            .then(|| code::may_set(line, "w=1 or less", vec![("write", "1")]));
-        deployment.knowledge.unknowns.extend(unknown);
-    },
     logins: &[
         ["MONGO_INITDB_ROOT_PASSWORD", "MONGO_INITDB_ROOT_USERNAME", "root"],
         ["MONGODB_ROOT_PASSWORD", "MONGODB_ROOT_USER", "root"],
@@ -72,14 +50,14 @@ const OPTIONS: [(&str, &str, &[&str]); 4] = [
 ];
 
 /// The dataset of config servers. Only the cluster itself writes there, whatever its clients ask for.
-const METADATA: &str = "config";
+pub(crate) const METADATA: &str = "config";
 const CONFIG_SHARD: &str = "transitionFromDedicatedConfigServer";
 
 /// The weakest value of any client counts, and the strictest `w` decides what stops. A client without an option has the default.
-fn add_clients(deployment: &mut Deployment, applications: &[Application]) -> Result<(), String> {
-    if deployment.datasets[0].name == METADATA {
-        return Ok(());
-    }
+fn add_clients(
+    deployment: &mut Deployment,
+    applications: &[Application],
+) -> Result<Vec<Claim>, String> {
     let urls = applications.iter().flat_map(|it| &it.settings).map(|(_, url)| url);
     let urls: Vec<&Tree> = urls.filter(|url| url.text().starts_with("mongodb")).collect();
     let majority = deployment.topology.such(Node::votes).len() / 2 + 1;
@@ -123,7 +101,7 @@ fn add_clients(deployment: &mut Deployment, applications: &[Application]) -> Res
         let most = all.iter().max_by_key(|it| it.0).filter(|it| option == "w" && it.0 > least);
         dataset.strictest.extend(most.map(|(_, most, _)| (setting.to_owned(), (*most).to_owned())));
     }
-    Ok(())
+    Ok(Vec::new())
 }
 
 fn is_server(process: &Process) -> bool {
@@ -164,25 +142,13 @@ fn directories(process: &Process) -> Option<Vec<Directory>> {
 
 /// The name of its replica set.
 fn set_of(process: &Process) -> Tree {
-    let lines = process
-        .files
-        .iter()
-        .filter(|(path, _)| path.contains("mongo"))
-        .flat_map(|(_, file)| file.lines());
-    let in_file = lines
-        .filter_map(|line| {
-            Some(line.with_text(
-                line.text().strip_prefix("replSetName:")?.trim().trim_matches(['"', '\'']),
-            ))
-        })
-        .last();
     let mode = process.variable("MONGODB_REPLICA_SET_MODE");
     let of_bitnami = process.variable("MONGODB_REPLICA_SET_NAME").or(if mode.exists() {
         mode.with_text("replicaset")
     } else {
         mode
     });
-    process.option("replSet").or(in_file.unwrap_or(of_bitnami))
+    process.option("replSet").or(process.configured("replSetName")).or(of_bitnami)
 }
 
 /// Whether a script of its own may make it a member of a set.
@@ -231,10 +197,43 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
                 set.datasets[0].set("w", "majority", Origin::VendorDefault);
                 Ok(set)
             });
+            let doubt = disagreement(repository, servers);
+            let deployment = deployment.map(|mut set| {
+                set.knowledge.unknowns.extend(doubt);
+                set
+            });
             Cluster::of_processes(repository, servers, deployment)
         })
         .chain(lone_routers(repository))
         .collect()
+}
+
+/// What keeps these servers, and the others that their script lists, from being one set.
+fn disagreement(repository: &Repository, servers: &[&Process]) -> Option<Unknown> {
+    let name = set_of(servers[0]);
+    let mut configs: Vec<Tree> =
+        scripts(repository, servers, "rs.initiate").iter().flat_map(configurations).collect();
+    configs.retain(|config| config.text().split(['"', '\'']).any(|word| name.is(word)));
+    let is_member = |other: &&Process| {
+        let is_listed = |config: &Tree| {
+            config.text().split(['"', '\'', ':']).any(|host| !host.is_empty() && other.is_at(host))
+        };
+        let follows =
+            |server: &&Process| server.is_at(other.variable("MONGODB_INITIAL_PRIMARY_HOST").text());
+        servers.iter().any(|server| server.name == other.name || follows(server))
+            || !other.shares_host && configs.iter().any(is_listed)
+    };
+    let beside = repository
+        .processes
+        .iter()
+        .filter(|other| other.scope == servers[0].scope && is_server(other));
+    let members: Vec<&Process> =
+        beside.filter(is_member).filter(|member| !is_scripted(member)).collect();
+    let of =
+        |value: fn(&Process) -> Tree| members.iter().map(move |member| (*member, value(member)));
+    agreement::same("replica set", "", of(set_of)).or_else(|| {
+        agreement::same("key", "", of(|member| member.variable("MONGODB_REPLICA_SET_KEY")))
+    })
 }
 
 /// The clients of a sharded cluster also need a router, though they may bring their own.
@@ -327,6 +326,7 @@ fn scripts(repository: &Repository, servers: &[&Process], word: &str) -> Vec<Tre
     };
     of_processes
         .chain(loose.into_iter().filter(is_own).map(|(path, text)| Tree::of_file(path, text)))
+        .map(|script| script.with_text(&without_comments(script.text())))
         .collect()
 }
 

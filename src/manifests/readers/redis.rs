@@ -2,10 +2,11 @@
 
 mod cluster;
 
-use quorate_databases::cluster::Deployment;
+use std::net::IpAddr;
+
+use quorate_databases::cluster::{Deployment, Unknown};
 use quorate_databases::topology::{Node, Origin, Role};
 
-use crate::Cluster;
 use crate::members::described;
 use crate::paths::{extension, file_name};
 use crate::process::{Process, grouped, words};
@@ -13,6 +14,7 @@ use crate::reader::Reader;
 use crate::repository::{Repository, closest};
 use crate::storage::Directory;
 use crate::tree::Tree;
+use crate::{Cluster, agreement};
 
 pub(super) const READER: Reader = Reader {
     database: &quorate_databases::redis::DATABASE,
@@ -234,20 +236,26 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
                 .position(|primary| primary.process.is_at(it.primary().text()))
                 .or((primaries.len() == 1).then_some(0))
         };
+        let strays = all.iter().filter(|it| !leads(it) && primary_of(it).is_none());
+        let mut strays: Vec<&Process> = strays.map(|it| it.process).collect();
+        let first_stray = strays.first().copied();
         for (place, primary) in primaries.iter().enumerate() {
             let others =
                 all.iter().copied().filter(|it| !leads(it) && primary_of(it) == Some(place));
             let members: Vec<&Redis<'_>> = [*primary].into_iter().chain(others).collect();
             let processes: Vec<&Process> = members.iter().map(|it| it.process).collect();
+            // The stray members may be what this primary lacks, so it is not judged without them.
+            if first_stray.is_some() {
+                strays.extend(processes);
+                continue;
+            }
             let is_unread = |it: &&Process| {
                 it.scope == primary.process.scope
-                    && it.name.contains("sentinel")
+                    && format!("{} {}", it.name, it.image).contains("sentinel")
                     && !["exporter", "app", "client", "proxy", "watcher"]
                         .iter()
                         .any(|tool| it.name.contains(tool) || it.image.contains(tool))
                     && all.iter().all(|own| own.process.name != it.name)
-                    // This has a finding of its own.
-                    && !it.image.contains('$')
             };
             let why = "it is unknown what this Sentinel monitors, since its image is unknown; expected redis-sentinel in its command, and its file in a mount";
             let deployment = repository
@@ -257,9 +265,7 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
                 .map_or_else(|| deployment(&members), |it| Err(it.place.wrong(why)));
             clusters.push(Cluster::of_processes(repository, &processes, deployment));
         }
-        let strays = all.iter().filter(|it| !leads(it) && primary_of(it).is_none());
-        let strays: Vec<&Process> = strays.map(|it| it.process).collect();
-        if let Some(stray) = strays.first() {
+        if let Some(stray) = first_stray {
             let why = stray.place.wrong(format!(
                 "it is unknown which server {} follows or monitors; expected the name of a service in its command or its file, and not in a script",
                 stray.name
@@ -310,11 +316,83 @@ fn nodes(members: &[&Redis<'_>]) -> Result<Vec<Node>, String> {
     Ok(nodes)
 }
 
+/// What keeps the replicas and the Sentinels from serving the first of these servers.
+fn disagreement(servers: &[&Redis<'_>], sentinels: &[&Redis<'_>]) -> Option<Unknown> {
+    let (primary, replicas) = (servers[0].process, &servers[1..]);
+    let target = |member: &Redis<'_>| {
+        let host = member.primary();
+        if primary.is_at(host.text()) { host.with_text(&primary.name) } else { host }
+    };
+    // An address or a variable may lead to the primary. In Compose, the plain name of another service does not.
+    let is_astray = |member: &&&Redis<'_>| {
+        let host = member.primary();
+        let is_plain = !host.text().contains(['.', '$', ':'])
+            && !["", "localhost", "slave", "replica"].contains(&host.text());
+        let is_replica = replicas.iter().any(|replica| replica.process.is_at(host.text()));
+        primary.pods.is_none()
+            && member.process.scope == primary.scope
+            && !primary.is_at(host.text())
+            && (is_replica || is_plain && !member.process.is_built)
+    };
+    let astray = replicas.iter().chain(sentinels).find(is_astray).map(|member| {
+        let name = &member.process.name;
+        let assumed =
+            format!("{name} follows or monitors the primary, since it names another server");
+        member
+            .primary()
+            .doubt(assumed, format!("name {} there", primary.name))
+            .keyed(format!("astray {name}"))
+    });
+    let of = |value: &dyn Fn(&Redis<'_>) -> Tree| {
+        sentinels.iter().map(|one| (one.process, value(one))).collect::<Vec<_>>()
+    };
+    let name = |one: &Redis<'_>| {
+        one.after("monitor", 1).or(one.variable("MASTER_SET")).or(one.variable("PRIMARY_SET"))
+    };
+    let port = |one: &Redis<'_>| one.after("monitor", 3).or(one.variable("MASTER_PORT_NUMBER"));
+    astray
+        .or_else(|| agreement::same("monitored server", "", of(&target)))
+        .or_else(|| agreement::same("monitored port", "6379", of(&port)))
+        .or_else(|| agreement::same("name of the master", "mymaster", of(&name)))
+        .or_else(|| agreement::distinct("myid", of(&|one| one.after("myid", 1))))
+}
+
+/// What may keep Sentinels from doing their work, although they agree.
+fn sentinel_doubts(primary: &Process, sentinels: &[&Redis<'_>]) -> Vec<Unknown> {
+    let refuses_name = |one: &&&Redis<'_>| {
+        let (Process { version, .. }, host) = (one.process, one.after("monitor", 2));
+        let is_name = primary.is_at(host.text()) && host.text().parse::<IpAddr>().is_err();
+        is_name
+            && one.process.has_image(&["redis", "valkey"])
+            && !one.process.is_of_bitnami()
+            && !matches!(version[..], [0..6, ..] | [6, 0, ..])
+            && !one.after("resolve-hostnames", 1).is("yes")
+            && !one.words.iter().any(|word| word.is("sed"))
+    };
+    let refused = sentinels.iter().find(refuses_name).map(|one| {
+        let assumed = "the Sentinels start, since from version 6.2 they refuse the name of a host";
+        one.primary()
+            .doubt(assumed, "add `sentinel resolve-hostnames yes`")
+            .keyed("resolve-hostnames")
+    });
+    let is_alone = matches!(sentinels, [only] if only.process.instances.len() == 1);
+    let alone = is_alone.then(|| {
+        Unknown::opaque(
+            "no client has to ask the only Sentinel while that is down",
+            "run 3 Sentinels",
+        )
+        .stated()
+    });
+    refused.into_iter().chain(alone).collect()
+}
+
 /// The cluster of a primary, which is the first member.
 fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
     let mut deployment = described("redis", nodes(members)?);
     let (sentinels, servers): (Vec<&Redis<'_>>, Vec<_>) =
         members.iter().partition(|it| it.is_sentinel());
+    deployment.knowledge.unknowns.extend(disagreement(&servers, &sentinels));
+    deployment.knowledge.unknowns.extend(sentinel_doubts(servers[0].process, &sentinels));
     let dataset = &mut deployment.datasets[0];
     let mut weakest = |name: &str,
                        values: &[&'static str],

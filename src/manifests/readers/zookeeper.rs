@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use quorate_databases::cluster::Unknown;
+use quorate_databases::cluster::{Unknown, is_loopback};
 use quorate_databases::topology::{Node, Role};
 
 use crate::members::{Store, absent, described};
@@ -12,33 +12,36 @@ use crate::reader::Reader;
 use crate::repository::{Repository, closest};
 use crate::storage::Directory;
 use crate::tree::Tree;
-use crate::{Cluster, properties};
+use crate::{Cluster, agreement, properties};
 
 pub(super) const READER: Reader = Reader {
     database: &quorate_databases::zookeeper::DATABASE,
     words: &["zookeeper", "zoo_servers", ":2888"],
     directories,
     clusters,
-    of_property: |word, name, _| {
-        const HARMLESS: &str = "4lw. admin. log root.logger console. audit. jmx. ssl. sasl authProvider kerberos. requireClientAuthScheme \
+    of_property: |word, name, value| {
+        // The first of these is evaluated.
+        const HARMLESS: &str = "forceSync 4lw. admin. log root.logger console. audit. jmx. ssl. sasl authProvider kerberos. requireClientAuthScheme \
             allowSaslFailedClients DigestAuthenticationProvider superUser skipACL serverCnxnFactory client maxClientCnxns maxCnxns \
             extendedTypesEnabled electionPortBindRetry metricsProvider datadir.autocreate snapCount preAllocSize tcpKeepAlive nio. netty.";
-        properties::unless_harmless(word, name, "zookeeper.", HARMLESS)
+        // This one lets a server without a quorum answer reads.
+        let prefix = if name == "readonlymode.enabled" { "" } else { "zookeeper." };
+        properties::unless_harmless(word, name, prefix, HARMLESS)
+            .filter(|_| !prefix.is_empty() || value != "false")
     },
     ..Reader::BASE
 };
 
 pub(super) const STARTS: [&str; 4] =
     ["zkServer.sh", "start-zookeeper", "zookeeper-server-start.sh", "zookeeper-server-start"];
+const IDS: [&str; 3] = ["ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"];
 const LISTS: [&str; 2] = ["ZOO_SERVERS", "ZOOKEEPER_SERVERS"];
 
 fn is_server(process: &Process) -> bool {
     let is_image =
         process.has_image(&["zookeeper", "cp-zookeeper", "kubernetes-zookeeper", "k8szk"])
             && !process.runs(&["zkCli.sh", "zookeeper-shell"]);
-    is_image
-        || process.runs(&STARTS)
-        || process.any_variable(&["ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"]).exists()
+    is_image || process.runs(&STARTS) || process.any_variable(&IDS).exists()
 }
 
 fn directories(process: &Process) -> Option<Vec<Directory>> {
@@ -203,6 +206,71 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
     Ok(nodes)
 }
 
+/// What keeps these servers from being one ensemble.
+pub(super) fn disagreement(servers: &[&Process]) -> Option<Unknown> {
+    let id = |server: &Process| {
+        let file = server
+            .files
+            .iter()
+            .find(|(path, _)| path.ends_with("/myid"))
+            .map(|(_, file)| file.clone());
+        agreement::plain(&file.unwrap_or_else(|| server.any_variable(&IDS)))
+    };
+    // Each server may name itself by the address on which it listens, and the others by any of their names.
+    let member = |server: &Process, name: &str| {
+        let is_itself = name == "0.0.0.0" || is_loopback(name) && !server.shares_host;
+        let named = servers
+            .iter()
+            .find(|other| other.instances.len() == 1 && !other.shares_host && other.is_at(name));
+        if is_itself {
+            server.name.clone()
+        } else {
+            named.map_or_else(|| name.to_owned(), |other| other.name.clone())
+        }
+    };
+    let peers = |server: &Process| {
+        let list = listed(server).unwrap_or_default();
+        let names: Vec<String> =
+            list.iter().map(|entry| member(server, host(entry.text()))).collect();
+        // Without a name for itself, only the size of its list can be compared.
+        let is_named = names.iter().all(|name| servers.iter().any(|other| other.name == *name));
+        let text = if is_named || !names.contains(&server.name) {
+            names.join(",")
+        } else {
+            names.len().to_string()
+        };
+        list.first()
+            .map_or_else(|| server.variable(""), |first| agreement::plain(&first.with_text(&text)))
+    };
+    let misnumbered = |server: &&Process| {
+        let texts = own_files(server)
+            .unwrap_or_default()
+            .into_iter()
+            .cloned()
+            .chain([server.any_variable(&LISTS)]);
+        let text: String = texts
+            .flat_map(|text| text.lines().collect::<Vec<_>>())
+            .map(|line| line.text().replace(" = ", "=") + " ")
+            .collect();
+        let entries = text
+            .split_whitespace()
+            .filter_map(|entry| entry.strip_prefix("server.")?.split_once('='));
+        let names: Vec<(&str, String)> =
+            entries.map(|(id, address)| (id, member(server, host(address)))).collect();
+        let entries: Vec<(&str, &str)> = names.iter().map(|(id, name)| (*id, &**name)).collect();
+        agreement::listed(server, ("id", &id(server)), &entries)
+    };
+    agreement::distinct("id", servers.iter().map(|server| (*server, id(server))))
+        .or_else(|| {
+            agreement::same(
+                "list of servers",
+                "",
+                servers.iter().map(|server| (*server, peers(server))),
+            )
+        })
+        .or_else(|| servers.iter().find_map(misnumbered))
+}
+
 /// The ensemble to which a client connects with these addresses: its processes, and its nodes.
 pub(super) fn ensemble_at<'a>(
     repository: &'a Repository,
@@ -315,15 +383,21 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         let deployment = nodes(&servers).map(|nodes| {
             let mut deployment = described("zookeeper", nodes);
             deployment.knowledge.unknowns.extend(shared_address(&servers));
+            deployment.knowledge.unknowns.extend(disagreement(&servers));
             deployment.knowledge.unknowns.extend(missing_client_port(&servers));
             let texts = servers.iter().flat_map(|it| {
                 it.variables.iter().chain(&it.files).map(|(_, value)| value).chain(&it.scripts)
             });
-            let unsynced =
-                texts.flat_map(Tree::lines).find(|line| line.text().contains("forceSync=no"));
+            let is_unsynced = |line: &Tree| {
+                let words: String = crate::process::words(line).iter().map(Tree::text).collect();
+                ["forceSync=no", "forceSync:no", "forceSyncno"]
+                    .iter()
+                    .any(|form| words.contains(form))
+            };
+            let unsynced = texts.flat_map(Tree::each).flat_map(Tree::lines).find(is_unsynced);
             if let Some(place) = unsynced.or(servers
                 .iter()
-                .map(|it| it.variable("ZOOKEEPER_FORCE_SYNC"))
+                .map(|server| server.variable("ZOOKEEPER_FORCE_SYNC"))
                 .find(|it| it.is("no")))
             {
                 deployment.datasets[0].set("forceSync", "no", place.origin());

@@ -2,30 +2,15 @@
 //!
 //! Each key of the driver is evaluated, harmless, or an unknown.
 
-use quorate_databases::cluster::{Deployment, Otherwise, Unknown};
+use quorate_databases::cluster::{Deployment, Unknown};
 use quorate_databases::topology::Domain;
 use quorate_harness::support::wording::list;
 
 use super::transactions;
-use crate::applications::Application;
+use crate::clients::applications::Application;
+use crate::clients::table::SETTINGS;
+use crate::clients::{Claim, Evidence};
 use crate::tree::Tree;
-
-/// From the weakest guarantee to the one that needs the most replicas.
-pub(super) const LEVELS: [&str; 11] = [
-    "ANY",
-    "LOCAL_ONE",
-    "ONE",
-    "TWO",
-    "THREE",
-    "LOCAL_QUORUM",
-    "LOCAL_SERIAL",
-    "QUORUM",
-    "SERIAL",
-    "EACH_QUORUM",
-    "ALL",
-];
-/// Those that wait for one replica at most.
-pub(super) const WEAK: usize = 3;
 
 const DRIVER: &str = "datastax.java.driver.";
 const LEVEL: &str = "basic.request.consistency";
@@ -125,10 +110,7 @@ fn driver_key(name: &str) -> Option<&str> {
 /// What one application does.
 #[derive(Default)]
 struct Group<'a> {
-    /// Each level that it may use, with the one of `read` and `write` that it is not for.
-    levels: Vec<(&'static str, &'static str, &'a Tree)>,
-    /// The line that leaves its usual level open, and what would settle that.
-    open: Option<(&'a Tree, String)>,
+    levels: Vec<Claim>,
     centre: Option<&'a Tree>,
     unknowns: Vec<Unknown>,
 }
@@ -149,9 +131,8 @@ fn is_on(application: &Application, key: &str) -> bool {
 }
 
 impl<'a> Group<'a> {
-    fn of(application: &'a Application) -> Result<Self, String> {
-        let mut group = Self::default();
-        group.add_levels(application)?;
+    fn of(application: &'a Application) -> Self {
+        let mut group = Self { levels: levels(application), ..Self::default() };
         for (name, value) in &application.settings {
             if name.ends_with("local.datacenter") && !value.text().contains('$') {
                 group.centre = Some(value);
@@ -174,69 +155,52 @@ impl<'a> Group<'a> {
             let remedy = "Quorate does not know it, so check its spelling, or review it and accept this finding";
             group.unknowns.push(value.doubt(assumed, remedy).keyed(format!("driver-key {key}")));
         }
-        Ok(group)
-    }
-
-    fn add_levels(&mut self, application: &'a Application) -> Result<(), String> {
-        let has =
-            |is_it: &dyn Fn(&str) -> bool| application.settings.iter().any(|(name, _)| is_it(name));
-        let has_own = has(&|name| OF_FRAMEWORKS.contains(&name));
-        // Spring Boot only loads the driver's file if it is told to.
-        let skips_driver = has(&|name| name.starts_with("spring."))
-            && !has(&|name| name.ends_with("cassandra.config"));
-        let (mut has_usual, mut unread) = (false, None);
-        for (name, value) in application.settings.iter().filter(|(name, _)| is_level(name)) {
-            let (is_of_driver, is_profile) =
-                (driver_key(name) == Some(LEVEL), name.contains(".profiles."));
-            if is_of_driver && !is_profile && has_own {
-                continue;
-            }
-            let is_usual = OF_FRAMEWORKS.contains(&name.as_str())
-                || is_of_driver && !is_profile && !skips_driver;
-            has_usual |= is_usual;
-            unread = unread.or((!is_usual && !is_profile).then_some(value));
-            let says = |word| !is_of_driver && name.split('.').any(|part| part == word);
-            let not_for = match (says("read"), says("write")) {
-                (true, false) => "write",
-                (false, true) => "read",
-                _ => "",
-            };
-            match value.choice("the consistency level", &LEVELS) {
-                Ok(level) => self.levels.extend(level.map(|level| (level, not_for, value))),
-                Err(_) if value.is_unknown() || value.text().contains('$') => {
-                    self.open = Some((
-                        value,
-                        "give its variable a value in the container, or a default".to_owned(),
-                    ));
-                }
-                Err(why) => return Err(why),
-            }
-        }
-        let Some((_, first)) = application.settings.first().filter(|_| !has_usual) else {
-            return Ok(());
-        };
-        if let Some(value) = unread {
-            let remedy = format!(
-                "neither Spring Boot nor the driver reads this key, so set {} or the driver's {LEVEL}",
-                OF_FRAMEWORKS[0]
-            );
-            self.open = Some((value, remedy));
-        } else if application.is_partial {
-            self.open = Some((
-                first,
-                "set the level here too, or name the profile and the build of its container"
-                    .to_owned(),
-            ));
-        } else {
-            // That is the default of the Java driver.
-            self.levels.push(("LOCAL_ONE", "", first));
-        }
-        Ok(())
+        group
     }
 }
 
-/// The weakest reader and the weakest writer decide the guarantee, and the strictest what stops.
-pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> Result<(), String> {
+fn levels(application: &Application) -> Vec<Claim> {
+    let Application { settings, is_partial, .. } = application;
+    let has = |is_it: &dyn Fn(&str) -> bool| settings.iter().any(|(name, _)| is_it(name));
+    let has_own = has(&|name| OF_FRAMEWORKS.contains(&name));
+    // Spring Boot only loads the driver's file if it is told to.
+    let skips_driver = has(&|name| name.starts_with("spring."))
+        && !has(&|name| name.ends_with("cassandra.config"));
+    let (mut all, mut has_default) = (Vec::new(), false);
+    for (name, value) in settings.iter().filter(|(name, _)| is_level(name)) {
+        let (is_of_driver, is_profile) =
+            (driver_key(name) == Some(LEVEL), name.contains(".profiles."));
+        if is_of_driver && !is_profile && has_own {
+            continue;
+        }
+        let is_default =
+            OF_FRAMEWORKS.contains(&name.as_str()) || is_of_driver && !is_profile && !skips_driver;
+        has_default |= is_default;
+        let evidence = match value.choice(name, &SETTINGS["consistency"].levels()) {
+            Ok(Some(level)) if is_default || is_profile => Evidence::Configured(level),
+            // Neither the driver nor a framework reads this key, but the application may.
+            Ok(Some(level)) => Evidence::Written(level),
+            _ => Evidence::Open,
+        };
+        let mut sides = ["read", "write"]
+            .into_iter()
+            .filter(|side| !is_of_driver && name.split('.').any(|part| part == *side));
+        all.push(Claim {
+            only: sides.next().xor(sides.next()),
+            ..Claim::new("consistency", value, evidence)
+        });
+    }
+    let unset = if *is_partial { Evidence::Open } else { Evidence::Unset("LOCAL_ONE") };
+    all.extend(
+        settings
+            .first()
+            .filter(|_| !has_default)
+            .map(|(_, first)| Claim::new("consistency", first, unset)),
+    );
+    all
+}
+
+pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> Vec<Claim> {
     let regions = deployment.topology.zones(Domain::Region).names;
     let mut known: Vec<&str> =
         deployment.topology.nodes.iter().map(|node| node.region.as_str()).collect();
@@ -248,7 +212,7 @@ pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> 
             .is_none_or(|it| known.is_empty() || known.contains(&"") || known.contains(&it.text()))
     };
     let all: Vec<(&Application, Group<'_>)> =
-        applications.iter().map(|it| Ok((it, Group::of(it)?))).collect::<Result<_, String>>()?;
+        applications.iter().map(|it| (it, Group::of(it))).collect();
     // A profile that names another data centre is for another cluster.
     let has_fit = |name: &String| {
         all.iter().any(|(it, group)| it.name == *name && group.centre.is_some() && fits(group))
@@ -271,7 +235,8 @@ pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> 
     );
     let home = |(it, group): &&(&Application, Group<'_>)| {
         // Unless it is allowed to, the driver sends no request at a local level to another data centre.
-        let is_local = group.levels.iter().all(|(level, ..)| level.starts_with("LOCAL_"));
+        let is_local =
+            group.levels.iter().filter_map(Claim::level).all(|level| level.starts_with("LOCAL_"));
         let may_leave = is_on(it, &format!("{FAILOVER}max.nodes"))
             && (!is_local || is_on(it, &format!("{FAILOVER}allow.for.local")));
         group.centre.filter(|_| fits(group) && !may_leave).map(|it| it.text().to_owned())
@@ -284,42 +249,10 @@ pub(super) fn add(deployment: &mut Deployment, applications: &[Application]) -> 
         deployment.knowledge.clients_in = Some(centre);
     }
     deployment.knowledge.unknowns.extend(unknowns);
-    for option in ["read", "write"] {
-        add_level(deployment, option, &all.iter().map(|(_, group)| group).collect::<Vec<_>>());
-    }
     let applications: Vec<&Application> = all.iter().map(|(it, _)| *it).collect();
     add_retries_and_timestamps(deployment, &applications);
     transactions::add_level(deployment, &applications);
-    Ok(())
-}
-
-fn add_level(deployment: &mut Deployment, option: &'static str, groups: &[&Group<'_>]) {
-    let place = |level: &str| LEVELS.iter().position(|it| *it == level);
-    let levels = groups.iter().flat_map(|group| &group.levels);
-    let own = levels
-        .filter(|(level, not_for, _)| *not_for != option && (option == "write" || *level != "ANY"));
-    let (weakest, strictest) =
-        (own.clone().min_by_key(|it| place(it.0)), own.max_by_key(|it| place(it.0)));
-    let open = groups.iter().find_map(|group| group.open.as_ref());
-    if let Some((line, remedy)) =
-        open.filter(|_| weakest.is_none_or(|it| place(it.0) >= Some(WEAK)))
-    {
-        let unknowns = &mut deployment.knowledge.unknowns;
-        unknowns.retain(|it| !matches!(it.otherwise, Otherwise::Setting(own) if own == option));
-        let unknown = line.doubt(
-            format!("the clients of {} {option} at QUORUM", line.origin()),
-            format!("{remedy}, or use --{option}"),
-        );
-        unknowns.push(Unknown { otherwise: Otherwise::Setting(option), ..unknown });
-        return;
-    }
-    let Some(((weakest, _, line), (strictest, ..))) = weakest.zip(strictest) else { return };
-    for dataset in &mut deployment.datasets {
-        dataset.set(option, weakest, line.origin());
-        dataset
-            .strictest
-            .extend((strictest != weakest).then(|| (option.to_owned(), (*strictest).to_owned())));
-    }
+    all.iter().flat_map(|(_, group)| group.levels.clone()).collect()
 }
 
 fn add_retries_and_timestamps(deployment: &mut Deployment, applications: &[&Application]) {

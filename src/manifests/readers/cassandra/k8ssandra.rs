@@ -57,7 +57,9 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Found<'_>> {
             .filter(matters)
             .map(|(name, value)| value.with_text(&format!("{name}: {}", value.text())))
             .collect();
+        let entries = centres.iter().chain([&place]).flat_map(Tree::descendants);
         Found {
+            options: entries.flat_map(|(_, value)| value.each()).cloned().collect(),
             name: name.text().to_owned(),
             place,
             nodes: nodes.map(|nodes| (nodes.concat(), settings)),

@@ -2,8 +2,8 @@
 
 use quorate_databases::cluster::{Deployment, Otherwise, Unknown};
 
-use crate::applications::Application;
-use crate::code;
+use crate::clients::applications::Application;
+use crate::clients::letters;
 use crate::tree::Tree;
 
 const KEY_OF_LEVEL: &str = "serial-level";
@@ -22,11 +22,10 @@ pub(super) fn is_in_code(line: &str) -> bool {
         rest.and_then(|(_, rest)| rest.split(['"', '`']).next())
             .is_some_and(|it| it.contains(" IF "))
     };
-    let letters = code::letters(line);
     has_condition("INSERT INTO ", "VALUES")
         || has_condition("UPDATE ", " WHERE ")
         || has_condition("DELETE ", " WHERE ")
-        || letters.contains("insertinto") && letters.contains(".ifnotexists")
+        || letters(line).contains("insertinto") && upper.contains(".IFNOTEXISTS")
 }
 
 fn at_level(line: &Tree, level: &'static str) -> Unknown {
@@ -46,7 +45,7 @@ fn at_level(line: &Tree, level: &'static str) -> Unknown {
 pub(super) fn add_level(deployment: &mut Deployment, applications: &[&Application]) {
     let settings = applications.iter().flat_map(|it| &it.settings);
     let mut lines = settings.filter(|(name, _)| is_level(name)).map(|(_, line)| line);
-    let global = lines.clone().find(|line| code::letters(line.text()) != "localserial");
+    let global = lines.clone().find(|line| letters(line.text()) != "localserial");
     // An application without the key has the driver's default, which `add_code` assumes.
     let is_everywhere =
         applications.iter().all(|it| it.settings.iter().any(|(name, _)| is_level(name)));

@@ -11,6 +11,7 @@ use quorate_databases::topology::{Node, Role};
 
 use super::{Broker, Kafka, Topic};
 use crate::Cluster;
+use crate::agreement::{self, plain};
 use crate::members::absent;
 use crate::paths::{extension, nearest};
 use crate::process::{Process, grouped, host, words};
@@ -149,6 +150,8 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             .and_then(|voters| deployment(repository, &all, voters));
         if let Ok(deployment) = &mut deployment {
             deployment.knowledge.unknowns.extend(missing_client_port(&keepers));
+            deployment.knowledge.unknowns.extend(disagreement(&all));
+            deployment.knowledge.unknowns.extend(zookeeper::disagreement(&keepers));
             deployment.knowledge.unknowns.extend(
                 all.iter().find_map(|it| sole_contact(&keepers, &setting(it, "zookeeper.connect"))),
             );
@@ -172,6 +175,47 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
         }
     };
     grouped(servers, quorum).into_iter().map(cluster).collect()
+}
+
+/// What keeps these servers from being one cluster.
+fn disagreement(servers: &[&Process]) -> Option<Unknown> {
+    let of = |value: fn(&Process) -> Tree| {
+        servers.iter().map(move |server| (*server, plain(&value(server))))
+    };
+    let id: fn(&Process) -> Tree = |server| {
+        let id = setting(server, "node.id").or(setting(server, "broker.id"));
+        // ZooKeeper then hands out an identifier.
+        if id.is("-1") { Tree::default() } else { id }
+    };
+    let cluster_id = |server: &Process| {
+        let formats = server.runs(&["kafka-storage.sh", "kafka-storage"]);
+        let option =
+            formats.then(|| server.option("cluster-id").or(server.option("t"))).unwrap_or_default();
+        let id = server.any_variable(&["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"]);
+        if option.text().is_empty() || option.text().contains('$') { id } else { option }
+    };
+    let is_of_kraft = |server: &&&Process| setting(server, "process.roles").exists();
+    let misnumbered = |server: &&Process| {
+        let list = plain(&setting(server, VOTERS));
+        let entries = list.text().split(',').filter_map(|entry| entry.split_once('@'));
+        let entries: Vec<(&str, &str)> = entries.map(|(id, address)| (id, host(address))).collect();
+        agreement::listed(server, ("node.id", &plain(&id(server))), &entries)
+    };
+    // Each node may name itself by a loopback address, and the others by any of their names.
+    let voters = |server: &Process| {
+        let list = setting(server, VOTERS);
+        let ids: Vec<&str> =
+            list.text().split(',').filter_map(|entry| entry.split('@').next()).collect();
+        if list.exists() { list.with_text(&ids.join(",")) } else { list }
+    };
+    agreement::same(
+        "cluster id",
+        "",
+        servers.iter().filter(is_of_kraft).map(|server| (*server, cluster_id(server))),
+    )
+    .or_else(|| agreement::same(VOTERS, "", of(voters)))
+    .or_else(|| agreement::distinct("node.id", of(id)))
+    .or_else(|| servers.iter().filter(|server| !server.shares_host).find_map(misnumbered))
 }
 
 /// An image of the user's own may have the settings of a file that nothing mounts, instead of Kafka's defaults.

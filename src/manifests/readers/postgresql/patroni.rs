@@ -9,10 +9,11 @@ use quorate_databases::postgresql::patroni::{
 use quorate_databases::topology::{Node, Origin, Role};
 
 use super::patronictl;
+use crate::agreement;
 use crate::members::described;
 use crate::paths::{extension, folder, nearest};
 use crate::process::{Process, grouped, host};
-use crate::readers::etcd::members_at;
+use crate::readers::etcd::{self, members_at};
 use crate::repository::Repository;
 use crate::storage::Directory;
 use crate::tree::Tree;
@@ -259,6 +260,26 @@ fn configuration(process: &Process) -> Result<Tree, String> {
     Ok(parsed.flatten().find(is_configuration).unwrap_or_default())
 }
 
+/// What keeps these servers from being one cluster. Patroni's variables replace the values of its file.
+fn disagreement(servers: &[&Process]) -> Option<Unknown> {
+    let of = |name: &'static str| {
+        servers.iter().map(move |server| {
+            let variable = server.variable(&format!("PATRONI_{}", name.to_ascii_uppercase()));
+            let value = variable.or(configuration(server).unwrap_or_default().get(name));
+            (
+                *server,
+                if value.exists() {
+                    value.with_text(value.text().trim_matches('/'))
+                } else {
+                    value
+                },
+            )
+        })
+    };
+    agreement::same("namespace", "service", of("namespace"))
+        .or_else(|| agreement::distinct("name", of("name")))
+}
+
 fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
     let first = configuration(servers[0]).unwrap_or_default();
     let lists = ["etcd3.hosts", "etcd3.host", "etcd.hosts", "etcd.host"].map(|path| first.at(path));
@@ -295,6 +316,8 @@ fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
         for server in servers {
             add_doubts(&mut deployment, &configuration(server)?, &first);
         }
+        deployment.knowledge.unknowns.extend(disagreement(servers));
+        deployment.knowledge.unknowns.extend(etcd::disagreement(&stores));
         if stores.is_empty() && !is_in_kubernetes {
             add_unknown_store(&mut deployment.knowledge);
         }

@@ -1,11 +1,11 @@
 //! The settings of applications, whichever format they have. Names are in lower case, with dots between their words.
 
-use super::paths::{extension, file_name};
-use super::process::Process;
-use super::reader::Reader;
-use super::tree::Tree;
+use crate::paths::{extension, file_name};
+use crate::process::Process;
+use crate::reader::Reader;
+use crate::tree::Tree;
 
-pub(super) fn dotted(name: &str) -> String {
+pub(crate) fn dotted(name: &str) -> String {
     let (mut dotted, mut previous) = (String::with_capacity(name.len()), ' ');
     for it in name.trim().trim_matches(['"', '[', ']']).chars() {
         if previous.is_ascii_lowercase() && it.is_ascii_uppercase() {
@@ -23,7 +23,7 @@ fn value(tree: &Tree, text: &str) -> Tree {
 
 /// What a value stands for. A placeholder of Spring or HOCON, as in `${ACKS:all}` or `${?ACKS}`, has the values of its
 /// variable, or else its default.
-pub(super) fn resolved(value: &Tree, variable: &dyn Fn(&str) -> Vec<Tree>) -> Vec<Tree> {
+pub(crate) fn resolved(value: &Tree, variable: &dyn Fn(&str) -> Vec<Tree>) -> Vec<Tree> {
     let Some(inside) = value.text().strip_prefix("${").and_then(|it| it.strip_suffix('}')) else {
         return vec![value.clone()];
     };
@@ -37,12 +37,12 @@ pub(super) fn resolved(value: &Tree, variable: &dyn Fn(&str) -> Vec<Tree>) -> Ve
 }
 
 /// Whether a setting is one of the clients of a database, going by its default.
-pub(super) fn is_of_client(manifests: &Reader, name: &str, value: &Tree) -> bool {
+pub(crate) fn is_of_client(manifests: &Reader, name: &str, value: &Tree) -> bool {
     (manifests.is_of_client)(name, resolved(value, &|_| Vec::new()).first().unwrap_or(value))
 }
 
 /// Those in the variables and the command of a container.
-pub(super) fn of_process(process: &Process) -> Vec<(String, Tree)> {
+pub(crate) fn of_process(process: &Process) -> Vec<(String, Tree)> {
     process
         .variables
         .iter()
@@ -51,7 +51,7 @@ pub(super) fn of_process(process: &Process) -> Vec<(String, Tree)> {
         .collect()
 }
 
-pub(super) fn of_document(document: &Tree) -> Vec<(String, Tree)> {
+pub(crate) fn of_document(document: &Tree) -> Vec<(String, Tree)> {
     let of_entry = |(name, inner): &(String, Tree)| {
         let nested = of_document(inner)
             .into_iter()
@@ -70,15 +70,15 @@ pub(super) fn of_document(document: &Tree) -> Vec<(String, Tree)> {
 }
 
 /// Those in an entry of a ConfigMap, or in a variable. Either may hold a whole file.
-pub(super) fn of_entry((name, value): &(String, Tree)) -> Vec<(String, Tree)> {
+pub(crate) fn of_entry((name, value): &(String, Tree)) -> Vec<(String, Tree)> {
     if ["yml", "yaml", "json"].contains(&extension(name)) || name.ends_with("_JSON") {
-        return super::yaml::embedded(value).iter().flatten().flat_map(of_document).collect();
+        return crate::yaml::embedded(value).iter().flatten().flat_map(of_document).collect();
     }
     [of_file(name, value), of_options(value), vec![(dotted(name), value.clone())]].concat()
 }
 
 /// Those in the lists of variables anywhere in an object, and in the values of a release.
-pub(super) fn of_object(object: &Tree) -> Vec<(String, Tree)> {
+pub(crate) fn of_object(object: &Tree) -> Vec<(String, Tree)> {
     let lists = object
         .descendants()
         .into_iter()
@@ -91,7 +91,7 @@ pub(super) fn of_object(object: &Tree) -> Vec<(String, Tree)> {
 }
 
 /// Those in options such as `-DNAME=VALUE` and `--NAME=VALUE`.
-pub(super) fn of_options(text: &Tree) -> Vec<(String, Tree)> {
+pub(crate) fn of_options(text: &Tree) -> Vec<(String, Tree)> {
     let setting = |word: &str| {
         let (name, own) = word.strip_prefix("-D").or(word.strip_prefix("--"))?.split_once('=')?;
         name.contains('.').then(|| (dotted(name), value(text, own)))
@@ -100,7 +100,7 @@ pub(super) fn of_options(text: &Tree) -> Vec<(String, Tree)> {
 }
 
 /// Those of Java's properties, of a file of variables, or of HOCON with its blocks.
-pub(super) fn of_file(path: &str, file: &Tree) -> Vec<(String, Tree)> {
+pub(crate) fn of_file(path: &str, file: &Tree) -> Vec<(String, Tree)> {
     let is_fit = ["properties", "conf", "env", "ini"].contains(&extension(path))
         || file_name(path).starts_with(".env");
     let (mut all, mut blocks) = (Vec::new(), Vec::<String>::new());

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::paths::{beside, file_name, folder};
-use super::process::Process;
 use super::settings::{self, dotted};
-use super::tree::{Setting, Tree};
+use crate::paths::{beside, file_name, folder};
+use crate::process::Process;
+use crate::tree::{Setting, Tree};
 
 /// The settings with which an application may run.
 #[derive(Debug, Clone, Default)]
-pub struct Application {
+pub(crate) struct Application {
     /// Its variants, one for each profile or container, have the same name.
     pub name: String,
     /// A name has several values if it is open which of them applies.
@@ -107,7 +107,7 @@ fn with_variables(all: &[Setting], containers: &[&Process]) -> Vec<Setting> {
 }
 
 /// The applications with these settings. `containers` are those that run beside their cluster.
-pub(super) fn of(settings: &[&Setting], containers: &[&Process]) -> Vec<Application> {
+pub(crate) fn of(settings: &[&Setting], containers: &[&Process]) -> Vec<Application> {
     let is_same = |one: &Setting, other: &Setting| {
         (&one.0, &one.1.path, one.1.line) == (&other.0, &other.1.path, other.1.line)
     };
