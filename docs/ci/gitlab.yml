@@ -63,7 +63,6 @@ spec:
       type: array
       default:
         - if: $CI_PIPELINE_SOURCE == "schedule"
-        - if: $CI_PIPELINE_SOURCE == "web" && $QUORATE_NIGHT
 ---
 .$[[ inputs.name ]]-job:
   stage: $[[ inputs.stage ]]
@@ -113,10 +112,11 @@ $[[ inputs.name ]]-prepare:
     - git -C quorate-ci/source checkout --quiet FETCH_HEAD
     - quorate-ci/source/docs/ci/install.sh quorate-ci/installed
     - quorate-ci/source/docs/ci/night.sh gitlab_download
-    # A job's token cannot list earlier pipelines, so only the user can tell a first night from a lost archive. A schedule
-    # cannot, since its variables are the same each night.
-    - if [ "${QUORATE_NIGHT-}" = first ] && [ "$CI_PIPELINE_SOURCE" != schedule ]; then export NIGHT_NEW_ARCHIVE=true; fi
-    - export NIGHT_HOW_TO_START="run a pipeline by hand with the variable QUORATE_NIGHT=first"
+    # A job's token cannot list earlier pipelines, so only the user can tell a first night from a lost archive. In a new
+    # project, nobody may set pipeline variables. The date keeps an old description from hiding a later loss.
+    - new="new archive $(date -u +%F)"
+    - if printenv CI_PIPELINE_SCHEDULE_DESCRIPTION | grep -qiF "$new"; then export NIGHT_NEW_ARCHIVE=true; fi
+    - export NIGHT_HOW_TO_START="give the schedule the description \"quorate, $new\", and run it today"
     - PATH=$PWD/quorate-ci/installed/bin:$PATH quorate-ci/source/docs/ci/night.sh prepare "$CI_PIPELINE_ID"
   artifacts:
     paths: [quorate-ci/kit]

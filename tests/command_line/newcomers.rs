@@ -24,16 +24,18 @@ fn run_job(shell: &Shell, scripts: &[&str]) -> Vec<i32> {
         std::env::var("PATH").expect("the job can run")
     );
     let run = |script: &&str| {
+        let first =
+            r#"export CI_PIPELINE_SCHEDULE_DESCRIPTION="quorate, new archive $(date -u +%F)""#;
+        let script = format!("{first}\n{}", script.replace("--runs 200", "--runs 20"));
         let mut command = Command::new("bash");
-        command.args(["-e", "-c", &script.replace("--runs 200", "--runs 20")]);
+        command.args(["-e", "-c", &script]);
         command.current_dir(shell.path("")).env("PATH", &path).stdin(Stdio::null());
         command.envs([
             ("GITHUB_RUN_ID", "1"),
             ("CI_PIPELINE_ID", "1"),
             ("GITHUB_SHA", "c0ffee"),
             ("CI_COMMIT_SHA", "c0ffee"),
-            ("CI_PIPELINE_SOURCE", "web"),
-            ("QUORATE_NIGHT", "first"),
+            ("CI_PIPELINE_SOURCE", "schedule"),
             ("TIME_LIMIT", "30m"),
             ("GITHUB_PATH", "paths"),
             ("GITHUB_STEP_SUMMARY", "quorate.md"),

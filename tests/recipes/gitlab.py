@@ -5,6 +5,7 @@ import re
 import shutil
 import tempfile
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from pathlib import Path
 from string import Template
 from typing import Any
@@ -14,9 +15,16 @@ from support import PROJECT, RECIPES, Repository, Server, call, documents, envir
 HEADER, JOBS = documents(RECIPES / "gitlab.yml")
 INPUTS = HEADER["spec"]["inputs"]
 INPUT = re.compile(r"\$\[\[ inputs\.([\w-]+) ]]")
-# The variables of the pipeline that starts an archive, and of the schedule of the nights.
-FIRST = {"CI_PIPELINE_SOURCE": "web", "QUORATE_NIGHT": "first"}
-NIGHTLY = {"CI_PIPELINE_SOURCE": "schedule", "QUORATE_NIGHT": "yes"}
+
+
+def schedule(description: str) -> dict[str, str]:
+    """The variables of a scheduled pipeline. In a new project, nobody may add any."""
+    return {"CI_PIPELINE_SOURCE": "schedule", "CI_PIPELINE_SCHEDULE_DESCRIPTION": description}
+
+
+# The schedule on the day that starts an archive, and on a later day.
+FIRST = schedule(f"quorate, new archive {datetime.now(UTC):%F}")
+NIGHTLY = schedule("quorate, new archive 2020-02-29")
 
 
 def interpolated(value: Any, inputs: dict[str, Any]) -> Any:
@@ -63,13 +71,21 @@ class GitLab:
 
 
 def is_true(condition: str, variables: dict[str, str]) -> bool:
-    """Evaluates variables and comparisons, joined by &&."""
+    """Evaluates variables, comparisons and patterns that ignore case, joined by &&."""
 
     def value(word: str) -> str:
         return variables.get(word[1:], "") if word.startswith("$") else word.strip('"')
 
-    terms = [[value(word) for word in term.split(" == ")] for term in condition.split(" && ")]
-    return all(term[0] == term[1] if len(term) == 2 else term[0] for term in terms)
+    def holds(term: str) -> bool:
+        match term.split(" "):
+            case [left, "==", right]:
+                return value(left) == value(right)
+            case [left, "=~", pattern]:
+                return bool(re.search(pattern.removeprefix("/").removesuffix("/i"), value(left), re.IGNORECASE))
+            case _:
+                return bool(value(term))
+
+    return all(holds(term) for term in condition.split(" && "))
 
 
 def is_included(job: dict[str, Any], variables: dict[str, str]) -> bool:

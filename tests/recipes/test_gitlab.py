@@ -1,9 +1,10 @@
 """The template, included as in docs/ci/README.md."""
 
+import re
 from xml.etree import ElementTree
 
 import pytest
-from gitlab import FIRST, NIGHTLY, GitLab, host, is_included
+from gitlab import FIRST, NIGHTLY, GitLab, host, is_included, schedule
 from support import snippet
 
 
@@ -54,19 +55,19 @@ def test_a_lost_archive_fails_every_night_until_a_new_one_is_started_by_hand(sta
     assert start(FIRST, keep=keep).night() == 0
     del gitlab.caches["quorate.archive.main"]
     server.files = {path: content for path, content in server.files.items() if not path.startswith("/api")}
-    for trigger in [NIGHTLY, NIGHTLY | {"QUORATE_NIGHT": "first"}, NIGHTLY | {"CI_PIPELINE_SOURCE": "web"}]:
+    for trigger in [NIGHTLY, schedule("Quorate"), schedule("quorate, new archive")]:
         lost = start(trigger, keep=keep)
         assert lost.job("quorate-prepare") == 254
-        assert "QUORATE_NIGHT=first" in lost.log
+        (advised,) = re.findall(r'the description "(.*?)"', lost.log)
         assert lost.job("quorate-merge") != 0
-    assert start(FIRST, keep=keep).night() == 0
+    assert start(schedule(advised), keep=keep).night() == 0
     assert start(keep=keep).job("quorate-prepare") == 0
 
 
 def test_a_night_and_the_other_jobs_of_the_example_stay_out_of_each_others_pipelines(start):
     others, night = snippet("deploy:").values(), start().jobs[".quorate-job"]
     branch = {"CI_COMMIT_BRANCH": "main", "CI_DEFAULT_BRANCH": "main"}
-    for trigger in [FIRST, NIGHTLY, {"CI_PIPELINE_SOURCE": "schedule"}, {"CI_PIPELINE_SOURCE": "push"}]:
-        is_night = "QUORATE_NIGHT" in trigger
+    for trigger in [FIRST, NIGHTLY, schedule("backup"), {"CI_PIPELINE_SOURCE": "push"}]:
+        is_night = trigger in [FIRST, NIGHTLY]
         assert is_included(night, trigger | branch) == is_night
         assert [is_included(job, trigger | branch) for job in others] == [not is_night] * 2

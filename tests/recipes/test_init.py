@@ -7,7 +7,7 @@ import shutil
 import pytest
 import yaml
 from github import GitHub
-from gitlab import FIRST, NIGHTLY, GitLab, is_included
+from gitlab import FIRST, NIGHTLY, GitLab, is_included, schedule
 from support import QUORATE, VERSION, Repository, call, documents, environment, program, write
 
 JOB = ".github/workflows/quorate.yml"
@@ -165,17 +165,17 @@ def test_on_gitlab_a_lost_archive_never_turns_a_red_night_green(tmp_path, server
     project.read_at("ONE")
     assert nights(NIGHTLY, FIRST) == [1, 1]
     gitlab.caches.clear()
-    assert nights(NIGHTLY, NIGHTLY | {"QUORATE_NIGHT": "first"}, NIGHTLY | {"CI_PIPELINE_SOURCE": "web"}) == [254] * 3
+    assert nights(NIGHTLY, schedule("Quorate"), schedule("quorate, new archive")) == [254] * 3
     project.read_at("QUORUM")
     assert nights(FIRST, NIGHTLY) == [0, 0]
 
 
 def test_on_gitlab_the_printed_rules_keep_a_night_and_the_other_jobs_apart(tmp_path):
     project = Project(tmp_path, "gitlab")
-    rules, without_rules = (yaml.safe_load(line) for line in project.said.splitlines() if "$QUORATE_NIGHT" in line)
+    rules, without_rules = (yaml.safe_load(line) for line in project.said.splitlines() if "$CI_PIPELINE" in line)
     deploy = {"rules": [*rules, {"if": "$CI_COMMIT_BRANCH"}]}
-    for trigger in [FIRST, NIGHTLY, *({"CI_PIPELINE_SOURCE": source} for source in ["schedule", "web", "push"])]:
-        variables, is_night = trigger | {"CI_COMMIT_BRANCH": "main"}, "QUORATE_NIGHT" in trigger
+    for trigger in [FIRST, NIGHTLY, schedule("backup"), *({"CI_PIPELINE_SOURCE": kind} for kind in ["web", "push"])]:
+        variables, is_night = trigger | {"CI_COMMIT_BRANCH": "main"}, trigger in [FIRST, NIGHTLY]
         included = [is_included(job, variables) for job in [project.jobs["quorate"], deploy, without_rules]]
         assert included == [is_night, not is_night, not is_night]
     scripts = [*project.jobs[".quorate"]["before_script"], *project.jobs["quorate"]["script"]]

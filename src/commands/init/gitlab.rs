@@ -9,15 +9,19 @@ use crate::init::job::{
 
 /// A schedule runs every job whose rules match, and the usual rule of a deployment only asks for the default branch.
 pub(super) const OTHER_JOBS: &str = "The pipeline of a night also runs your other jobs, even one that deploys. Keep each one out with this first rule:
-  - { if: $QUORATE_NIGHT, when: never }
+  - { if: $CI_PIPELINE_SCHEDULE_DESCRIPTION =~ /^quorate/i, when: never }
 A job without rules needs this instead:
-  except: { variables: [$QUORATE_NIGHT] }";
+  except: { variables: [$CI_PIPELINE_SCHEDULE_DESCRIPTION =~ /^quorate/i] }";
 
-/// A job's token cannot list earlier pipelines, so only the user can tell a first night from a lost archive. A schedule
-/// cannot, since its variables are the same each night.
-const REQUIRE_ARCHIVE: &str = r#"if [ ! -f quorate-nights/archive.json ] && { [ "${QUORATE_NIGHT-}" != first ] || [ "$CI_PIPELINE_SOURCE" = schedule ]; }; then
+/// In a new project, nobody may set pipeline variables, not even in a schedule. So its description marks a night.
+pub(super) const SCHEDULE: &str = "Create a pipeline schedule with the description \"quorate, new archive YYYY-MM-DD\", with today's date in UTC, and run it once today. That starts the archive. It needs GitLab 17.8 or later.";
+
+/// A job's token cannot list earlier pipelines, so only the user can tell a first night from a lost archive. The date keeps
+/// a description that nobody has changed since from hiding a later loss.
+const REQUIRE_ARCHIVE: &str = r#"new="new archive $(date -u +%F)"
+if [ ! -f quorate-nights/archive.json ] && ! printenv CI_PIPELINE_SCHEDULE_DESCRIPTION | grep -qiF "$new"; then
   echo "error: the cache has no archive of earlier nights, so a worse night could pass. All runners must share the cache." >&2
-  echo "To start a new archive, run a pipeline by hand with the variable QUORATE_NIGHT=first." >&2
+  echo "To start a new archive, give the schedule the description \"quorate, $new\", and run it today." >&2
   exit 254
 fi"#;
 
@@ -103,11 +107,10 @@ quorate-explain:
 
 quorate:
   extends: .quorate
-  # The variable keeps the night out of other schedules. To keep another job out of the night's pipeline, give it the first
-  # rule `{{ if: $QUORATE_NIGHT, when: never }}`.
+  # The description keeps the night out of other schedules. To keep another job out of the night's pipeline, give it this
+  # condition as its first rule, with `when: never`.
   rules:
-    - if: $CI_PIPELINE_SOURCE == "schedule" && $QUORATE_NIGHT
-    - if: $CI_PIPELINE_SOURCE == "web" && $QUORATE_NIGHT
+    - if: $CI_PIPELINE_SCHEDULE_DESCRIPTION =~ /^quorate/i
   # Nights that overlap would drop each other from the archive.
   resource_group: {ARCHIVE}-$CI_COMMIT_REF_SLUG
   variables:

@@ -7,7 +7,7 @@ use quorate_harness::support::escape::{self, shell_word};
 use quorate_manifests::Services;
 use serde_json::Value;
 
-use crate::init::gitlab::OTHER_JOBS;
+use crate::init::gitlab::{OTHER_JOBS, SCHEDULE};
 use crate::init::subject::Subject;
 use crate::night::KNOWN;
 use crate::request::USUAL_FILE;
@@ -186,10 +186,7 @@ impl Job<'_> {
         let all = [
             (is_gitlab, "Add `include: .gitlab/quorate.yml` to .gitlab-ci.yml."),
             (is_gitlab, OTHER_JOBS),
-            (
-                is_gitlab,
-                "Run one pipeline by hand with the variable QUORATE_NIGHT=first, which starts the archive. Then create a pipeline schedule with the variable QUORATE_NIGHT=yes.",
-            ),
+            (is_gitlab, SCHEDULE),
             (
                 is_gitlab,
                 "If you have several runners, let them share their cache, which keeps the archive. A night without the archive fails.",
