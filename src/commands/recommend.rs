@@ -72,6 +72,17 @@ fn with(cluster: &Placed, candidate: &Candidate) -> Placed {
     placed
 }
 
+/// The candidates that the answer may name as the closest: the first few, and the best one for each requirement that the user
+/// could give up. Otherwise, fast settings that miss consistency would crowd out the best one that only misses a limit.
+fn nearest(ranked: &[Ranked]) -> impl Iterator<Item = &Ranked> {
+    let fewest = ranked.iter().map(|one| one.missed.len()).min();
+    let is_near = move |(place, one): &(usize, &Ranked)| {
+        let is_best_of_kind = ranked[..*place].iter().all(|better| better.missed != one.missed);
+        *place < NEAREST || Some(one.missed.len()) == fewest && is_best_of_kind
+    };
+    ranked.iter().enumerate().filter(is_near).map(|(_, one)| one)
+}
+
 /// Candidates that were simulated in full.
 struct Finalists {
     candidates: Vec<Candidate>,
@@ -268,8 +279,7 @@ impl Recommend {
             {
                 break;
             }
-            let nearest =
-                latest.ranked.iter().take(NEAREST).map(|one| &latest.candidates[one.candidate]);
+            let nearest = nearest(&latest.ranked).map(|one| &latest.candidates[one.candidate]);
             latest = run(&nearest.chain(next).collect::<Vec<_>>())?;
             queue = next.to_vec();
         }
@@ -389,4 +399,31 @@ fn recommend(args: &Recommend, provenance: &Provenance, advise: Advise<'_>) -> R
         recommendation.best().map(|(best, _)| best.name()).filter(|_| answer.exit_code() == 0);
     let reply = Reply::new(&deployment.system, answer, recommendation.json(&background));
     Ok(OfStyle { reply, choice, is_final: results.is_interrupted || results.violation.is_some() })
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_workload::guarantee::Missed;
+
+    use super::*;
+
+    #[test]
+    fn the_best_settings_for_each_missed_requirement_stay_among_the_nearest() {
+        for faster in 0..FINALISTS {
+            let mut misses = vec![vec![Missed::Consistency]; faster];
+            misses.extend([vec![Missed::Latency], vec![Missed::Latency]]);
+            let ranked = |(candidate, missed)| Ranked {
+                candidate,
+                reads: None,
+                writes: None,
+                mean: None,
+                staleness: None,
+                missed,
+                judged: Vec::new(),
+            };
+            let all: Vec<Ranked> = misses.into_iter().enumerate().map(ranked).collect();
+            assert!(nearest(&all).any(|one| one.candidate == faster), "{faster}");
+            assert!(nearest(&all).count() <= NEAREST + 1, "{faster}");
+        }
+    }
 }
