@@ -6,7 +6,7 @@ mod damage;
 use std::collections::BTreeSet;
 
 use quorate_databases::cluster::{Blocks, Deployment, Otherwise, Unknown};
-use quorate_databases::settings::Settings;
+use quorate_databases::settings::{Assumption, Settings};
 use quorate_databases::topology::Origin;
 use quorate_harness::promise::Condition;
 use quorate_harness::uses::{Bearing, Method, Omission};
@@ -144,10 +144,12 @@ fn unanswered(review: &super::Review, question: &Question, asked: &Asked<'_>) ->
                 choice.omissions(Method::Simulation).into_iter().filter(|_| asked.needs_simulation);
             omissions.extend(simulated.filter(|omission| omission.bearing == Bearing::Latency));
         }
+        all.extend(kept_sessions(&guarantee.assumptions, asked.requirements));
         if question.has_runbook() && asked.requirements.is_none() && guarantee.within.is_empty() {
             all.extend(nothing_to_keep(guarantee.promise.condition));
         }
     }
+    all.extend(question.workload.as_deref().and_then(|run| full_repairs(run)));
     for Omission { what, why, .. } in omissions {
         all.push(Unknown::opaque(
             format!("the requirements hold with {what}, which is not modelled ({why})"),
@@ -164,6 +166,21 @@ fn kept_tombstones(workload: &Workload) -> Option<Unknown> {
     is_open.then(|| {
         Unknown::opaque("tombstones are kept until the old data is repaired", remedy).stated()
     })
+}
+
+fn full_repairs(workload: &Workload) -> Option<Unknown> {
+    let remedy = "an incremental one does not refill a node, so add --incremental-mode full";
+    let is_open = workload.runbook()?.may_refill_incrementally();
+    is_open
+        .then(|| Unknown::opaque("`nodetool cluster repair` is not incremental", remedy).stated())
+}
+
+/// What a model that the user has named takes for granted, if it only holds within a session.
+fn kept_sessions(assumptions: &[Assumption], required: Option<&Requirements>) -> Option<Unknown> {
+    let condition = required.filter(|required| required.usual_reads.is_none())?.condition?;
+    let sessions = assumptions.iter().find(|one| one.name == Assumption::SESSIONS)?;
+    let remedy = "a new session can read older data, so call sync before its first read";
+    sessions.matters_for(condition).then(|| Unknown::opaque(sessions.text, remedy).stated())
 }
 
 fn unknown_rebuild(workload: &Workload) -> Option<Unknown> {

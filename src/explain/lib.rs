@@ -52,7 +52,7 @@ pub use file::{is_deployment, wanted_by};
 pub use gate::{Conclusion, Outcome, caveats_of, conclude, guessed_factor};
 pub use options::Options;
 pub use places::leader_in;
-pub use proposal::{Proposal, Search, changes_from, check_remedies, nearest_first};
+pub use proposal::{Proposal, Search, check_remedies, nearest_first};
 pub use repository::{Accepted, Checkout, Examined, Finding, Gate, Level, Lint, Report, State};
 pub use restart::Restart;
 pub use review::{Group, Review, review, survey};

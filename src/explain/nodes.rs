@@ -72,6 +72,21 @@ fn fewest_nodes(system: &Settings, dataset: &Dataset) -> Replication {
     (1..).map_while(|count| Replication::new(count).ok()).find(serves).unwrap_or_default()
 }
 
+/// Gives a cluster with shards the numbers that the options leave open: three shards, and two nodes in each if they suffice.
+fn size_shards(topology: &mut Topology, dataset: &mut Dataset) -> Result<(), String> {
+    const SHARDS: u16 = 3;
+    if dataset.replicas.is_none() {
+        let is_small = (1..2 * usize::from(SHARDS)).contains(&topology.nodes.len());
+        let copies = Replication::new(if is_small { 1 } else { 2 });
+        dataset.set_replicas(copies.map_err(|error| error.to_string())?, Origin::Given);
+    }
+    if topology.nodes.is_empty() {
+        let copies = dataset.replicas.clone().unwrap_or_default().total();
+        *topology = Topology::numbered_from(&[(String::new(), SHARDS * copies)], &Origin::Assumed);
+    }
+    Ok(())
+}
+
 /// `voter+controller` says that a service runs beside a replica. That must not make a voter of a replica which is known to be
 /// the primary, or never to become it.
 fn keep_known_role(node: &mut Node, (roles, origin): (Vec<Role>, Origin)) {
@@ -110,6 +125,10 @@ impl Options {
         }
         let is_named = !topology.nodes.is_empty();
         topology.nodes.extend(Topology::numbered_from(&counted, &Origin::Given).nodes);
+        let shard = self.variant().and_then(|variant| variant.shard);
+        if shard.is_some() {
+            size_shards(topology, &mut datasets[0])?;
+        }
         for dataset in
             datasets.iter_mut().filter(|_| self.nodes.is_empty() || !system.is_sized_in_nodes())
         {
@@ -134,6 +153,11 @@ impl Options {
         } else if !self.counts_listed(topology, |node| node.roles.iter().any(|it| it.is_separate()))
         {
             self.add_controllers(system, topology)?;
+            if !self.controllers.is_empty() && system.behaviour.roles.contains(&Role::Sentinel) {
+                let remedy = "if each runs beside a server, leave out --sentinels";
+                let assumed = "the Sentinels have hosts of their own";
+                knowledge.unknowns.push(Unknown::new(assumed, remedy, Otherwise::Beside).stated());
+            }
         }
         self.add_zones(system, topology)?;
         self.add_racks(topology)?;
@@ -144,6 +168,12 @@ impl Options {
             self.size(system, dataset, topology, notes).map_err(in_system)?;
         }
         let numbered = topology.clone();
+        if let Some(shard) = shard {
+            if self.leader_in.is_some() {
+                return Err("--leader-in: each shard has a primary; expected --from with the cluster's list of nodes".to_owned());
+            }
+            shard(deployment)?;
+        }
         if !is_named
             && self.nodes.is_empty()
             && let Ok(choice) = deployment.config(&deployment.datasets[0])?.choice()

@@ -1,7 +1,8 @@
 //! Builds a deployment from files and options. Options replace what files say, and nothing is dropped silently.
 
 use quorate_databases::cluster::{Dataset, Deployment, Replication};
-use quorate_databases::settings::{DatabaseConfig, Settings};
+use quorate_databases::settings::behaviour::Given;
+use quorate_databases::settings::{DatabaseConfig, Settings, Variant};
 use quorate_databases::topology::{Origin, Placement};
 use quorate_databases::{Database, files};
 use quorate_harness::support::wording::some_of;
@@ -57,10 +58,11 @@ impl Options {
     /// If a file or an option is wrong, or does not apply to the system.
     pub fn deployment(&self) -> Result<Deployment, String> {
         let mut deployment = self.read()?;
-        let system = Settings::find(
-            self.system.as_ref().unwrap_or(&deployment.system),
-            self.replicas.as_ref(),
-        )?;
+        let name = self.system.as_ref().unwrap_or(&deployment.system);
+        let system = match Variant::named(name) {
+            Some((system, _)) => system,
+            None => Settings::find(name, self.replicas.as_ref())?,
+        };
         if !deployment.system.is_empty() {
             let of_files = Settings::find(&deployment.system, None)?;
             if of_files.name != system.name && !Database::has_both(of_files, system) {
@@ -74,10 +76,16 @@ impl Options {
             |name: &String| name.is_empty() || self.only.is_empty() || self.only.contains(name);
         deployment.knowledge.unknowns.retain(|unknown| concerns(&unknown.dataset));
         let in_system = |problem| format!("{}: {problem}", system.name);
+        if let Some(variant) = self.variant() {
+            (variant.describe)(&mut deployment);
+        }
+        let mut settings = self.settings.clone();
+        (system.behaviour.configure_dependencies)(&mut settings, &mut deployment)
+            .map_err(in_system)?;
         for dataset in &mut deployment.datasets {
             take_size(dataset, system).map_err(in_system)?;
-            apply_options(dataset, system, self.replicas.as_ref(), &self.settings)
-                .map_err(in_system)?;
+            let overwritten = apply_options(dataset, system, self.replicas.as_ref(), &settings);
+            deployment.notes.extend(overwritten.map_err(in_system)?);
         }
         merge_dependencies(&mut deployment);
         self.arrange(system, &mut deployment)?;
@@ -91,6 +99,12 @@ impl Options {
             );
         }
         Ok(deployment)
+    }
+
+    /// The form of the database that its name stands for. Files and clusters that run say more than a name.
+    pub(super) fn variant(&self) -> Option<&'static Variant> {
+        let (_, variant) = Variant::named(self.system.as_ref()?)?;
+        (self.files.is_empty() && self.discovered.is_none()).then_some(variant)
     }
 
     fn read(&self) -> Result<Deployment, String> {
@@ -180,17 +194,31 @@ fn spell_out_modes(dataset: &mut Dataset, system: &Settings) {
     }
 }
 
-/// Replaces the number of replicas and settings, under whichever of their names they were given.
+/// Replaces the settings of a tool by those that it writes, among the old and the new ones. Returns what that overwrites.
+fn spell_out_manager(
+    dataset: &mut Dataset,
+    system: &Settings,
+    new: &mut Given,
+) -> Result<Vec<String>, String> {
+    let Some(manager) = system.behaviour.manager else { return Ok(Vec::new()) };
+    let in_old = (manager.translate)(&Vec::new(), &mut dataset.settings)?;
+    let in_new = (manager.translate)(&dataset.settings, new)?;
+    Ok(in_old.into_iter().chain(in_new).collect())
+}
+
+/// Replaces the number of replicas and settings, under whichever of their names they were given. Returns a sentence for each
+/// setting that a tool overwrites.
 pub(super) fn apply_options(
     dataset: &mut Dataset,
     system: &Settings,
     replicas: Option<&Replication>,
     settings: &[(String, String)],
-) -> Result<(), String> {
+) -> Result<Vec<String>, String> {
     let mut new =
         Dataset { replicas: replicas.cloned(), settings: settings.to_vec(), ..Dataset::default() };
     take_size(&mut new, system)?;
     spell_out_modes(dataset, system);
+    let overwritten = spell_out_manager(dataset, system, &mut new.settings)?;
     if let Some(replicas) = new.replicas {
         if matches!(dataset.placement, Some(Placement::Listed(_)))
             && dataset.replicas.as_ref() != Some(&replicas)
@@ -207,5 +235,5 @@ pub(super) fn apply_options(
     for (name, value) in new.settings {
         dataset.set(&name, value, Origin::Given);
     }
-    Ok(())
+    Ok(overwritten)
 }

@@ -131,6 +131,15 @@ impl Search<'_> {
 
     /// More replicas, nodes or regions.
     fn sizes(self, system: &Settings, required: &Requirements) -> Vec<Shape> {
+        if self.options.variant().is_some_and(|variant| variant.shard.is_some()) {
+            // Each shard must keep a node, and the primaries their majority.
+            let failures = usize::from(required.failures.max(1));
+            let (copies, shards) = (failures + 1, 2 * failures + 1);
+            return vec![vec![
+                ("rf", copies.to_string()),
+                ("nodes", (copies * shards).to_string()),
+            ]];
+        }
         let Deployment { topology, datasets, .. } = self.deployment;
         let replicas = datasets
             .iter()
@@ -269,10 +278,9 @@ impl Search<'_> {
                     required.unmet(&it).is_empty() && (may_lose || !it.loses_writes())
                 }) {
                     effort = effort.saturating_sub(cost * COST_OF_GATE * COST_OF_GATE);
-                    if let found @ Some(_) = self.completed(Proposal {
-                        settings: changes_from(&choice, &own),
-                        ..base.clone()
-                    }) {
+                    if let found @ Some(_) = self
+                        .completed(Proposal { settings: choice.changes_from(&own), ..base.clone() })
+                    {
                         return found;
                     }
                 }
@@ -329,7 +337,7 @@ fn sort_by_cost(
             Weakness::all_of(&answer).iter().filter(|weakness| weakness.severity.stops()).count()
         };
         (
-            changes_from(choice, own).len(),
+            choice.changes_from(own).len(),
             answer_for(deployment, dataset, choice, question).map_or(usize::MAX, stops),
         )
     });
@@ -354,34 +362,16 @@ pub(super) fn remedy_at_home(
         nearest_first(own).into_iter().filter(is_stronger).take(REMEDIES_MAX).collect();
     sort_by_cost(deployment, &mut stronger, (dataset, own), question);
     let best = stronger.first()?;
-    let changes = own
-        .system
-        .settings
-        .iter()
-        .zip(best.values.iter().zip(&own.values))
-        .filter(|(_, (new, old))| new != old);
-    let changes: Vec<String> = changes.map(|(setting, (new, _))| setting.change(*new)).collect();
     Some(format!(
         "{} gives {} to the clients in {home}",
-        changes.join(" "),
+        best.written_changes_from(own),
         condition(best)?.name()
     ))
 }
 
-/// The option and the value of each setting that is another one than in `old`.
-pub fn changes_from(
-    settings: &DatabaseSettings<'_>,
-    old: &DatabaseSettings<'_>,
-) -> Vec<(String, String)> {
-    let all = settings.system.settings.iter().zip(&settings.values).zip(&old.values);
-    all.filter(|((_, new), old)| new != old)
-        .map(|((it, new), _)| (it.option.to_owned(), new.to_string()))
-        .collect()
-}
-
 /// Itself, and then some hundred other settings that are advisable, those with the fewest changes first.
 pub fn nearest_first<'a>(settings: &DatabaseSettings<'a>) -> Vec<DatabaseSettings<'a>> {
-    let (behaviour, mut all) = (&settings.system.behaviour, vec![settings.clone()]);
+    let mut all = vec![settings.clone()];
     let mut next = 0;
     // Each combination comes once, since a change only follows those of earlier settings.
     while let Some(parent) = all.get(next).filter(|_| all.len() < NEAREST).cloned() {
@@ -389,9 +379,11 @@ pub fn nearest_first<'a>(settings: &DatabaseSettings<'a>) -> Vec<DatabaseSetting
         for (place, setting) in
             settings.system.settings.iter().enumerate().skip(last.map_or(0, |it| it + 1))
         {
-            let others = setting.values(settings.n()).filter(|it| {
-                *it != settings.values[place] && !behaviour.fixed.contains(&setting.option)
-            });
+            if !settings.may_vary(setting) {
+                continue;
+            }
+            let others =
+                setting.values(settings.n()).filter(|value| *value != settings.values[place]);
             all.extend(others.map(|value| parent.with(place, value)));
         }
         next += 1;

@@ -195,7 +195,7 @@ pub(super) fn strictest(deployment: &Deployment) -> Result<Vec<Dataset>, String>
     let system = Settings::find(&deployment.system, None)?;
     let strictest = |dataset: &Dataset| {
         let mut strictest = dataset.clone();
-        apply_options(&mut strictest, system, None, &dataset.strictest).map(|()| strictest)
+        apply_options(&mut strictest, system, None, &dataset.strictest).map(|_| strictest)
     };
     deployment.datasets.iter().filter(|one| !one.strictest.is_empty()).map(strictest).collect()
 }

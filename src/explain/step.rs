@@ -91,7 +91,7 @@ fn inert<'a>(name: &'a str, placeholder: &'a str) -> &'a str {
 
 /// Records the tool that these settings imply, unless the input has named one.
 pub(super) fn note_manager(deployment: &mut Deployment, choice: &DatabaseSettings<'_>) {
-    if let Some(manager) = (choice.system.behaviour.manager_with)(choice) {
+    if let Some(manager) = choice.manager().map(|manager| manager.name) {
         deployment.knowledge.manager.get_or_insert_with(|| manager.to_owned());
     }
 }

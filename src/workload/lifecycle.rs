@@ -3,13 +3,16 @@
 use std::borrow::Cow;
 
 use quorate_databases::own_server::functions;
+use quorate_databases::settings::Settings;
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::protocol::promise::promise;
 use quorate_harness::protocol::{
     ClientGroup, Configuration, Durability, Object, Protocol, Retries, Ring,
 };
-use quorate_harness::runbook::{NODES_MAX, Names, Runbook, Step, Work, begins_with_factor};
+use quorate_harness::runbook::{
+    NODES_MAX, Names, Nodetool, Runbook, Step, Work, begins_with_factor, check_commands,
+};
 use quorate_harness::scheduler::Script;
 use quorate_harness::support::time::Nanos;
 
@@ -104,6 +107,12 @@ pub(super) fn read(file: &File, workload: &mut Workload) -> Resolved<()> {
                 "says all that happens; expected no other faults, script or schedule",
             ));
         }
+        let system = file.database().and_then(|terms| Settings::named(&terms.system));
+        check_commands(
+            &text,
+            system.map_or(Nodetool::Cassandra, |system| system.behaviour.nodetool),
+        )
+        .map_err(|(line, problem)| file.source.error_in_text(&place, "runbook", line, problem))?;
         // A stored run only has the runbook to say how many replicas there are at first. If the file gives `nodes`, it says so itself.
         let is_explicit = file.has_node_count()
             && begins_with_factor(&text)

@@ -137,7 +137,7 @@ pub fn variations_of<'a>(
     let n = settings.n();
     let mut choices = vec![settings.clone()];
     for (place, setting) in settings.system.settings.iter().enumerate() {
-        if !may_change(setting) || settings.system.behaviour.fixed.contains(&setting.option) {
+        if !may_change(setting) || !settings.may_vary(setting) {
             continue;
         }
         let own = settings.values[place];
@@ -185,11 +185,8 @@ fn candidates_of<'a>(chosen: &DatabaseSettings<'a>, hazards: Hazards) -> Vec<Can
 
 fn remedy_of(chosen: &DatabaseSettings<'_>, candidate: &Candidate<'_>, own: Strength) -> Remedy {
     let Candidate { choice, strength, .. } = candidate;
-    let settings = chosen.system.settings.iter().zip(&chosen.values).zip(&choice.values);
-    let changed = settings.filter(|((_, old), new)| old != new);
-    let change: Vec<String> = changed.map(|((setting, _), new)| setting.change(*new)).collect();
     Remedy {
-        change: change.join(" "),
+        change: choice.written_changes_from(chosen),
         arguments: choice.arguments(),
         condition: strength.condition,
         needs_clocks: strength.with_skew != strength.condition,

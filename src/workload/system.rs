@@ -10,6 +10,7 @@ use quorate_databases::driver::{
     RealCluster, STATEMENTS, Statements, TestData,
 };
 use quorate_databases::own_server::protocol_of;
+use quorate_databases::settings::Variant;
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::protocol::Object;
 use quorate_harness::support::wording::list;
@@ -231,7 +232,14 @@ fn find(source: &Source, name: &Field<String>) -> Result<cluster_fields::Selecte
         .map_err(|problem| source.error(&name.place, "system.name", problem))?;
     system.ok_or_else(|| {
         let names: Vec<&str> = Driver::startable().map(|system| system.facts().name).collect();
-        let problem = format!("found \"{}\"; expected one of {}", name.value, names.join(", "));
+        let problem = match Variant::named(&name.value) {
+            Some((system, Variant { name, meaning, .. })) => format!(
+                "Quorate starts no servers under the name {name}, which is {meaning}; expected {}, --like {name} for a \
+                 simulation, or --connect with the URL of a cluster that already runs",
+                system.name
+            ),
+            None => format!("found \"{}\"; expected one of {}", name.value, names.join(", ")),
+        };
         source.error(&name.place, "system.name", problem)
     })
 }

@@ -109,6 +109,8 @@ mod time_limit;
 mod transactions;
 mod untested;
 mod usual_safe_settings;
+#[cfg(unix)]
+mod vendors;
 mod versions;
 #[cfg(unix)]
 mod views;

@@ -1,7 +1,7 @@
 //! The next command after a gate of `explain` has not passed.
 
 use quorate_databases::settings::{DatabaseSettings, Settings};
-use quorate_explain::{Asked, Group, Proposal, Search, changes_from, nearest_first};
+use quorate_explain::{Asked, Group, Proposal, Search, nearest_first};
 use quorate_harness::promise::Condition;
 use quorate_workload::guarantee::{CONDITIONS, RequiredModel, Requirements};
 
@@ -128,7 +128,7 @@ pub(in crate::cli) fn for_remedy(group: &Group) -> Option<Next> {
         return for_majorities(group, &own);
     };
     let changed = nearest_first(&own).into_iter().find(|it| it.arguments() == remedy.arguments)?;
-    let line = Retyped::own()?.with_settings(own.system, &changes_from(&changed, &own));
+    let line = Retyped::own()?.with_settings(own.system, &changed.changes_from(&own));
     Next::checked(remedy.to_string(), &line)
 }
 

@@ -3,7 +3,7 @@
 use quorate_checker::{Anomaly, Budget, Consistency};
 use quorate_commands::request::resolve::Resolved;
 use quorate_databases::settings::DatabaseSettings;
-use quorate_explain::{changes_from, nearest_first};
+use quorate_explain::nearest_first;
 use quorate_harness::promise::{Condition, Hazards, keeps_acknowledged, promise};
 use quorate_harness::protocol::Object;
 use quorate_harness::support::time::{Nanos, SECOND};
@@ -147,7 +147,7 @@ impl Tested<'_> {
             .iter()
             .chain(&fragile)
             .take(TRIES_MAX)
-            .map(|it| self.line.with_settings(own.system, &changes_from(it, own)))
+            .map(|other| self.line.with_settings(own.system, &other.changes_from(own)))
             .collect()
     }
 
@@ -231,7 +231,7 @@ impl Tested<'_> {
         ] {
             words += if applies { clause } else { "" };
         }
-        Some((self.line.with_settings(choice.system, &changes_from(&changed, &choice)), words))
+        Some((self.line.with_settings(choice.system, &changed.changes_from(&choice)), words))
     }
 
     /// Expects only what is guaranteed, without the faults that leave no guarantee.

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use quorate_commands::request::database::is_server_file;
 use quorate_commands::request::{NamedFile, Request};
 use quorate_databases::MODELLED_SYSTEMS;
-use quorate_databases::settings::Settings;
+use quorate_databases::settings::{Settings, Variant};
 use quorate_explain::is_deployment;
 use quorate_harness::support::wording::list;
 use quorate_workload::File;
@@ -83,7 +83,9 @@ pub(in crate::cli) fn named_file(path: &Path) -> Result<NamedFile> {
 pub(in crate::cli) fn add_named(request: &mut Request, name: &str) -> Result<()> {
     let path = Path::new(name);
     let is_file = path.exists() || name.contains(['/', '.']) || !BuiltIn::named(name).is_empty();
-    if !is_server_file(name) && (Settings::named(name).is_some() || !is_file) {
+    let is_database =
+        Settings::named(name).is_some() || Variant::named(name).is_some() && !path.exists();
+    if !is_server_file(name) && (is_database || !is_file) {
         request.cluster.like = Some(name.to_owned());
         return Ok(());
     }

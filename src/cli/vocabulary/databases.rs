@@ -6,7 +6,7 @@ use quorate_commands::request::USUAL_FILE;
 use quorate_commands::request::database::is_server_file;
 use quorate_databases::driver::{self, Existing};
 use quorate_databases::install::release::Release;
-use quorate_databases::settings::{DatabaseSetting, Settings};
+use quorate_databases::settings::{DatabaseSetting, Settings, Variant};
 use quorate_databases::{MODELLED_SYSTEMS, settings_of};
 use quorate_workload::File;
 
@@ -24,7 +24,10 @@ const MODELS: [&str; 4] = ["linearizable", "serializable", "eventual", "none"];
 /// The settings of the database that the line names, if it says which one.
 pub(super) fn named(line: &Line<'_>) -> Option<&'static Settings> {
     let of_url = |url| Existing::parse(url).ok().and_then(|it| settings_of(it.real.system));
-    let of_release = |name: &str| Settings::named(name.split(['@', ',']).next()?);
+    let of_release = |name: &str| {
+        let name = name.split(['@', ',']).next()?;
+        Settings::named(name).or_else(|| Some(Variant::named(name)?.0))
+    };
     let first = line.positionals().next().filter(|_| OF_A_DATABASE.contains(&line.name()));
     let name = line.value("like").or(first).or(line.value("system"));
     name.and_then(of_release).or_else(|| of_url(line.value("connect")?))
@@ -62,8 +65,13 @@ fn describes_cluster(path: &Path) -> bool {
 
 /// The option that a positional argument stands for.
 fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
-    let (path, name, is_database) =
-        (Path::new(text), text.split('@').next()?, Settings::named(text).is_some());
+    let (path, name) = (Path::new(text), text.split('@').next()?);
+    // A command that runs a test starts the real servers of a variant, if Quorate can.
+    let is_theory = ["explain", "recommend"].contains(&line.name());
+    let is_variant = Variant::named(text).is_some()
+        && !path.exists()
+        && (is_theory || driver::named(text).is_none());
+    let is_database = Settings::named(text).is_some() || is_variant;
     // The name of a database means that database. The example of the same name has a folder, as in `existing/redis`.
     let means_database = is_database && line.takes("like");
     let is_workload = !BuiltIn::named(text).is_empty() && !means_database;

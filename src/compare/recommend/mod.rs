@@ -195,7 +195,7 @@ impl Candidate {
         let (choice, (reads, writes)) = (guarantee.config.choice().ok()?, tolerance.survived());
         Some(Self {
             config: guarantee.config.clone(),
-            settings: choice.settings(),
+            settings: choice.settings_to_apply(),
             remarks: guarantee.remarks.clone(),
             arguments: choice.arguments(),
             promise: guarantee.promise.clone(),

@@ -3,6 +3,7 @@
 use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Cost, Level, Protocol};
 use quorate_harness::quorum::{Formula, NodeSet, Zone};
+use quorate_harness::runbook::Nodetool;
 use quorate_harness::support::time::MILLISECOND;
 use quorate_harness::uses::Use::{NotModelled, Used, WithoutBearing};
 use quorate_harness::uses::{Bearing, Uses};
@@ -164,6 +165,7 @@ pub(super) static SCYLLA: Settings = Settings {
     },
     behaviour: Behaviour {
         usual_names: &["scylladb"],
+        nodetool: Nodetool::Scylla,
         safe: Some(SafeSetting::defaults(
             AT_QUORUM,
             "https://docs.scylladb.com/manual/stable/architecture/architecture-fault-tolerance.html",

@@ -304,6 +304,19 @@ fn written(choice: &DatabaseSettings<'_>) -> Result<u16, String> {
 }
 
 fn native(name: &str, text: &str, n: u16) -> Option<Meaning> {
+    match (name, text.to_ascii_lowercase().as_str()) {
+        ("last_write_wins" | "basic_quorum", "false") => return Some(Meaning::NoEffect),
+        // Without siblings, the model already lets timestamps alone order the writes.
+        ("last_write_wins", "true") => {
+            return Some(Meaning::Sets(ALLOW_MULT.option, Value::Word("off")));
+        }
+        ("basic_quorum", "true") => {
+            return Some(Meaning::Refused(
+                "Quorate has no rule for a read that ends once a majority lacks the key; leave it out, since it only matters with notfound_ok=false",
+            ));
+        }
+        _ => {}
+    }
     let option = [PR.option, PW.option, DW.option, NODE_CONFIRMS.option]
         .into_iter()
         .find(|option| *option == name)?;

@@ -4,11 +4,12 @@ use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Protocol;
 use quorate_harness::quorum::Formula;
 
+use crate::cluster::{Deployment, Unknown};
 use crate::settings::behaviour::{Behaviour, Meaning, ModeSettings, word};
 use crate::settings::safe::{SafeSetting, only};
 use crate::settings::table::{DatabaseSetting, Settings, Size, Value};
 use crate::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, only_in_rule};
-use crate::settings::{Assumption, DatabaseSettings, Model};
+use crate::settings::{Assumption, DatabaseSettings, Model, Variant};
 use crate::topology::{Replicas, Role, Rules, Topology};
 
 const READ: DatabaseSetting = DatabaseSetting::word(
@@ -46,6 +47,7 @@ pub(super) static GALERA: Settings = Settings {
     ],
     translate,
     behaviour: Behaviour {
+        variants: &[MARIADB],
         rule,
         safe: Some(SafeSetting {
             settings: |_| only(READ.option, "1"),
@@ -67,6 +69,17 @@ pub(super) static GALERA: Settings = Settings {
         ..Behaviour::BASE
     },
 };
+
+const MARIADB: Variant =
+    Variant { name: "mariadb", meaning: "MariaDB Galera Cluster", describe, shard: None };
+
+/// MariaDB also replicates without Galera, so no answer may hide that the name was read this way.
+fn describe(deployment: &mut Deployment) {
+    const OTHER: &str =
+        "Quorate has no rule for a primary with asynchronous or semi-synchronous replicas";
+    deployment.notes.push(format!("mariadb is taken as MariaDB Galera Cluster. {OTHER}."));
+    deployment.knowledge.unknowns.push(Unknown::opaque("MariaDB runs with Galera", OTHER).stated());
+}
 
 fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
     let mask = match text.to_ascii_lowercase().as_str() {

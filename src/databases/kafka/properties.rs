@@ -59,7 +59,7 @@ fn is_of_client(name: &str) -> bool {
 }
 
 /// Whether a setting of a producer, of Streams, of Connect or of Spring turns transactions on.
-fn asks_for_transactions(name: &str, value: &str) -> bool {
+pub(super) fn asks_for_transactions(name: &str, value: &str) -> bool {
     match name.rsplit_once('.') {
         Some((start, "id")) => start.ends_with("transactional") && !value.is_empty(),
         Some((_, "transaction-id-prefix")) => !value.is_empty(),

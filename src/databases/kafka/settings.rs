@@ -4,6 +4,7 @@ use quorate_harness::quorum::Formula;
 use quorate_harness::uses::Bearing;
 use quorate_harness::uses::Use::{NotModelled, Used, WithoutBearing};
 
+use super::internal;
 use crate::settings::behaviour::{Behaviour, Growth, Meaning, ModeSettings, spread, word};
 use crate::settings::safe::{SafeSetting, majorities};
 use crate::settings::table::{Counts, DatabaseSetting, Settings, Size, Value};
@@ -89,6 +90,7 @@ pub(super) static KAFKA: Settings = Settings {
         places: |_, _| spread(Spread::Evenly),
         size_names: &["replication.factor", "default.replication.factor"],
         native,
+        configure_dependencies: internal::configure,
         fixed: &[FOLLOWER_FETCHING.option],
         assumes: |_, topology| {
             let up = Assumption::new(
@@ -114,7 +116,20 @@ pub(super) static KAFKA: Settings = Settings {
     },
 };
 
-fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
+fn native(name: &str, text: &str, n: u16) -> Option<Meaning> {
+    // The name in librdkafka, and in the old Scala producer.
+    if name == "request.required.acks" {
+        return Some(
+            ACKS.parse(text, n).map_or(Meaning::Refused("expected 0, 1, all or -1"), |value| {
+                Meaning::Sets(ACKS.option, value)
+            }),
+        );
+    }
+    if internal::is_setting(name) {
+        return Some(Meaning::Refused(
+            "it concerns an internal topic, which only `quorate explain` judges, with one value",
+        ));
+    }
     let number = text.parse::<u64>().ok()?;
     Some(match name {
         "min-insync" if number > 0 => {

@@ -30,7 +30,7 @@ const COMMIT: DatabaseSetting = DatabaseSetting::word(
     &["off", "local", "remote_write", "on", "remote_apply"],
     |_| Value::Word("on"),
 );
-const STANDBYS: DatabaseSetting = DatabaseSetting::word(
+pub(super) const STANDBYS: DatabaseSetting = DatabaseSetting::word(
     "synchronous_standby_names",
     "synchronous_standby_names=",
     "how many standbys a commit waits for; PostgreSQL's own syntax with a list of names is accepted, too",
@@ -52,12 +52,12 @@ const FSYNC: DatabaseSetting = DatabaseSetting::word(
     |_| Value::Word("on"),
 );
 
-const PATRONI: DatabaseSetting = DatabaseSetting::word(
+pub(super) const PATRONI: DatabaseSetting = DatabaseSetting::word(
     "patroni",
     "patroni=",
-    "whether Patroni replaces a synchronous standby that fails, and, unless strict, goes on without one",
-    &["unused", "synchronous_mode", "synchronous_mode_strict"],
-    |_| Value::Word("unused"),
+    "whether Patroni replaces a synchronous standby that fails, and, unless strict, goes on without one; its own settings synchronous_mode, synchronous_mode_strict and synchronous_node_count are accepted, too",
+    &[patroni::UNUSED, patroni::ASYNCHRONOUS, patroni::LENIENT, patroni::STRICT],
+    |_| Value::Word(patroni::UNUSED),
 );
 
 pub(super) static POSTGRESQL: Settings = Settings {
@@ -85,7 +85,10 @@ pub(super) static POSTGRESQL: Settings = Settings {
             }
         }),
         (FSYNC.option, |_| ONLY_IN_MODELS),
-        (PATRONI.option, |_| {
+        (PATRONI.option, |choice| {
+            if choice.word(&PATRONI) == patroni::ASYNCHRONOUS {
+                return ONLY_IN_MODELS;
+            }
             only_in_rule("a simulated primary always waits for the same number of standbys")
         }),
     ],
@@ -118,7 +121,8 @@ pub(super) static POSTGRESQL: Settings = Settings {
         cause,
         weakened,
         manager_in: |view| view.settings.get("failover").map(String::as_str),
-        manager_with: |choice| has_patroni_mode(choice).then_some(patroni::NAME),
+        manager: Some(&patroni::MANAGER),
+        variants: &[patroni::VARIANT],
         assignments,
         assumes,
         warns,
@@ -134,7 +138,7 @@ pub(super) static POSTGRESQL: Settings = Settings {
 };
 
 /// The standbys that may confirm a commit. With `FIRST`, the next one stands in for one that fails, just as with `ANY`.
-fn standbys(choice: &DatabaseSettings<'_>) -> Synchronous {
+pub(super) fn standbys(choice: &DatabaseSettings<'_>) -> Synchronous {
     Synchronous::parse(choice.word(&STANDBYS)).unwrap_or_default()
 }
 
@@ -144,7 +148,7 @@ fn awaited(choice: &DatabaseSettings<'_>) -> usize {
 }
 
 fn has_patroni_mode(choice: &DatabaseSettings<'_>) -> bool {
-    choice.word(&PATRONI) != "unused"
+    patroni::is_synchronous(choice.word(&PATRONI))
 }
 
 /// In its synchronous modes, Patroni writes the list of standbys itself. PostgreSQL takes no number without a list.
@@ -154,16 +158,7 @@ fn assignments(change: &SettingChange<'_>) -> Option<Assignments> {
     let is_list = option == STANDBYS.option;
     let follows_mode = has_patroni_mode(to) || has_patroni_mode(from) && list.count == 0;
     if manager == Some(patroni::NAME) && (option == PATRONI.option || is_list && follows_mode) {
-        let mode = match (has_patroni_mode(to), written.to_ascii_uppercase().starts_with("ANY ")) {
-            (false, _) => "false",
-            (true, false) => "true",
-            (true, true) => "quorum",
-        };
-        return Some(vec![
-            (patroni::LENIENT, mode.to_owned()),
-            (patroni::STRICT, (to.word(&PATRONI) == patroni::STRICT).to_string()),
-            ("synchronous_node_count", list.count.max(1).to_string()),
-        ]);
+        return Some(patroni::own_settings(to));
     }
     let lacks_list = list.count > 0 && list.named().is_empty() && !written.contains('*');
     (is_list && lacks_list).then(|| vec![(STANDBYS.option, format!("{written} (*)"))])
@@ -182,49 +177,15 @@ fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
         }
         "write" => Meaning::Sets(COMMIT.option, switch?),
         "fsync" => Meaning::Sets(FSYNC.option, switch?),
+        "failsafe_mode" if switch? == Value::Word("off") => Meaning::NoEffect,
+        "failsafe_mode" => Meaning::Refused(
+            "Quorate has no rule for a primary that goes on while Patroni's store is down; leave it out, and read a lost store as stopping failovers only",
+        ),
         "synchronous_standby_names" => {
             Meaning::Sets(STANDBYS.option, Synchronous::parse(text).map(|_| word(text))?)
         }
         _ => return None,
     })
-}
-
-/// Replaces the settings of Patroni by those that it stands for.
-fn translate_patroni(settings: &mut Given) -> Result<(), String> {
-    const NAMES: [&str; 3] =
-        ["synchronous_mode", "synchronous_mode_strict", "synchronous_node_count"];
-    let [mode, strict, count] =
-        NAMES.map(|name| given(settings, &[name]).map(str::to_ascii_lowercase));
-    let is_on = |name: &str, value: Option<&str>| match value {
-        Some("true" | "on" | "yes" | "1") => Ok(true),
-        None | Some("false" | "off" | "no" | "0") => Ok(false),
-        Some(other) => {
-            Err(format!("{name} `{other}`; expected true or false, or for the mode also quorum"))
-        }
-    };
-    let is_quorum = mode.as_deref() == Some("quorum");
-    let is_strict = is_on(NAMES[1], strict.as_deref())?;
-    settings.retain(|(name, _)| !NAMES.iter().any(|own| name.eq_ignore_ascii_case(own)));
-    if mode.is_some() {
-        settings.retain(|(name, _)| name != PATRONI.option && name != STANDBYS.option);
-    }
-    if is_quorum || is_on(NAMES[0], mode.as_deref())? {
-        let list = format!(
-            "{} {}",
-            if is_quorum { "ANY" } else { "FIRST" },
-            count.as_deref().unwrap_or("1")
-        );
-        settings.extend([
-            (STANDBYS.option.to_owned(), list),
-            (PATRONI.option.to_owned(), NAMES[usize::from(is_strict)].to_owned()),
-        ]);
-    } else if mode.is_none() && (strict.is_some() || count.is_some()) {
-        return Err(
-            "this setting of Patroni has no effect alone; expected synchronous_mode as well"
-                .to_owned(),
-        );
-    }
-    Ok(())
 }
 
 /// Unless more is known, there are the primary and the standbys of the list.
@@ -233,8 +194,7 @@ fn complete(
     settings: &mut Given,
     topology: &Topology,
 ) -> Result<(), String> {
-    translate_patroni(settings)?;
-    let is_managed = given(settings, &[PATRONI.option]).is_some_and(|mode| mode != "unused");
+    let is_managed = given(settings, &[PATRONI.option]).is_some_and(patroni::is_synchronous);
     if is_managed && given(settings, &[STANDBYS.option]).is_none() {
         settings.push((STANDBYS.option.to_owned(), "FIRST 1".to_owned()));
     }
@@ -288,6 +248,9 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
         _ => "any-replayed",
     };
     let remarks: &[_] = match (standbys, named) {
+        (0, 0) if choice.word(&PATRONI) == patroni::ASYNCHRONOUS => {
+            &["Commits wait for standbys only with Patroni's synchronous_mode."]
+        }
         (0, 0) => &[ASYNCHRONOUS],
         (0, _) => &[],
         _ => &[VISIBLE],
@@ -406,6 +369,9 @@ fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
                 Assumption::new("no-failover", "no standby is promoted")
                     .or_else(Condition::Eventual),
             ];
+        }
+        (_, false) if choice.word(&PATRONI) != patroni::UNUSED => {
+            "the most up-to-date standby is promoted if the primary fails"
         }
         (_, true) => {
             "a tool promotes some standby, which PostgreSQL itself does not (without such a tool, add --with no-failover)"

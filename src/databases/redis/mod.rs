@@ -3,6 +3,7 @@
 mod conf;
 pub(crate) mod driver;
 mod files;
+mod layout;
 mod settings;
 pub mod shards;
 

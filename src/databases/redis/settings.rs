@@ -110,6 +110,7 @@ pub(super) static REDIS: Settings = Settings {
     translate,
     behaviour: Behaviour {
         usual_names: &["valkey"],
+        variants: &[super::layout::VARIANT],
         rule,
         safe: Some(SafeSetting::defaults(
             "Reads at the primary see its writes. A failover can lose acknowledged writes, even after WAIT.",

@@ -28,6 +28,8 @@ impl Assumption {
     pub const CLOCKS: &'static str = "clocks";
     /// That of the assumption that a tool promotes one of the standbys which are left.
     pub const FAILOVER: &'static str = "failover";
+    /// That no client begins a new session, in which it may read older data than before.
+    pub const SESSIONS: &'static str = "sessions";
     /// That no power failure hits writes before they are synced.
     pub const POWER: &'static str = "power";
 

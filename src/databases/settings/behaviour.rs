@@ -3,12 +3,15 @@
 use quorate_harness::promise::{Promise, Survived};
 use quorate_harness::protocol::{Configuration, Cost, NODE_COUNT_MAX, Upkeep};
 use quorate_harness::quorum::Formula;
+use quorate_harness::runbook::Nodetool;
 
 use super::table::same;
-use super::{Assumption, DatabaseSetting, DatabaseSettings, SafeSetting, Settings, Value};
-use crate::cluster::Replication;
+use super::{
+    Assumption, DatabaseSetting, DatabaseSettings, Manager, SafeSetting, Settings, Value, Variant,
+};
 use crate::cluster::own_server::OwnServer;
 use crate::cluster::view::View;
+use crate::cluster::{Deployment, Replication};
 use crate::interned;
 use crate::topology::{Layout, Placement, ReplicaSet, Replicas, Role, Rules, Spread, Topology};
 
@@ -46,6 +49,12 @@ pub struct Behaviour {
     pub counts_by_region: bool,
     /// What else people call it, unless that is the beginning of its name.
     pub usual_names: &'static [&'static str],
+    /// The products that are this system in a certain form.
+    pub variants: &'static [Variant],
+    /// Takes the settings that concern its internal datasets out of the given ones, and applies them to those.
+    pub configure_dependencies: fn(&mut Given, &mut Deployment) -> Result<(), String>,
+    /// Whose grammar the commands of `nodetool` in a runbook have.
+    pub nodetool: Nodetool,
     /// Its names for the number of replicas.
     pub size_names: &'static [&'static str],
     /// Interprets a name, in lower case, or a value that its table of settings does not list.
@@ -102,8 +111,8 @@ pub struct Behaviour {
     pub lossy_elections: Option<&'static str>,
     /// The tool that manages a cluster which has reported this.
     pub manager_in: fn(&View) -> Option<&str>,
-    /// The tool that manages every cluster with these settings.
-    pub manager_with: fn(&DatabaseSettings<'_>) -> Option<&'static str>,
+    /// The tool that may write some of its settings, and has other settings for them.
+    pub manager: Option<&'static Manager>,
     /// What an operator sets for a part of a change, if that is not the setting's own name and value.
     pub assignments: fn(&SettingChange<'_>) -> Option<Assignments>,
     /// Whether a node that is shut down no longer counts towards the quorum, unlike one that fails.
@@ -151,6 +160,8 @@ pub enum Meaning {
     NoEffect,
     /// It only makes sense with the setting of this name, which says the same.
     Implied(&'static str),
+    /// The vendor has it, but it cannot be used here, for this reason.
+    Refused(&'static str),
 }
 
 /// The settings that a mode of `--system` stands for. A mode with several rows is printed with the first one.
@@ -206,6 +217,9 @@ impl Behaviour {
         places: everywhere,
         counts_by_region: false,
         usual_names: &[],
+        variants: &[],
+        configure_dependencies: |_, _| Ok(()),
+        nodetool: Nodetool::Cassandra,
         size_names: &[],
         native: |_, _, _| None,
         modes: &[],
@@ -233,7 +247,7 @@ impl Behaviour {
         reset_by_resize: &[],
         lossy_elections: None,
         manager_in: |_| None,
-        manager_with: |_| None,
+        manager: None,
         assignments: |_| None,
         leaves_quorum: false,
         cost: None,
@@ -368,6 +382,7 @@ impl Settings {
                 Some(Meaning::NoEffect) => Ok(None),
                 Some(Meaning::Implied(other)) if given(all, &[other]).is_some() => Ok(None),
                 Some(Meaning::Implied(other)) => Err(format!("{name}={text} needs {other}")),
+                Some(Meaning::Refused(why)) => Err(format!("{name}={text}: {why}")),
                 None => Err(problem),
             }
         })

@@ -1,5 +1,6 @@
 //! The settings and the placement of a dataset on the nodes of its cluster.
 
+use super::behaviour::given;
 use super::{DatabaseConfig, DatabaseSettings, Settings};
 use crate::cluster::{Dataset, Deployment};
 use crate::topology::Placement;
@@ -12,6 +13,13 @@ impl Deployment {
     pub fn config(&self, dataset: &Dataset) -> Result<DatabaseConfig, String> {
         let system = Settings::find(&self.system, dataset.replicas.as_ref())?;
         let (mut replicas, mut settings) = (dataset.replicas.clone(), dataset.settings.clone());
+        if let Some(manager) = system.behaviour.manager
+            && self.knowledge.manager.as_deref() == Some(manager.name)
+            && let (option, value) = manager.by_default
+            && given(&settings, &[option]).is_none()
+        {
+            settings.push((option.to_owned(), value.to_owned()));
+        }
         (system.behaviour.complete)(&mut replicas, &mut settings, &self.topology)
             .map_err(|problem| format!("{}: {problem}", system.name))?;
         Ok(DatabaseConfig {

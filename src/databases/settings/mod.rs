@@ -8,6 +8,7 @@ mod assumptions;
 pub mod behaviour;
 mod datasets;
 pub mod logs;
+mod manager;
 mod model;
 pub mod protocol;
 pub(crate) mod quorum_store;
@@ -16,15 +17,20 @@ pub(crate) mod safe;
 mod style;
 pub mod table;
 pub mod uses;
+mod variant;
 
 pub use assumptions::Assumption;
 pub use behaviour::Growth;
+pub use manager::Manager;
 pub use model::{Model, waiting_for};
 pub(crate) use model::{led_from_outside, modelled_nodes};
 pub use quorum_store::QuorumStore;
 pub use safe::SafeSetting;
 pub use style::{PlainStore, STYLE, Style};
 pub use table::{DatabaseSetting, DatabaseSettings, Settings, Value};
+pub use variant::Variant;
+
+use std::borrow::Cow;
 
 use quorate_harness::promise::{
     Condition, Hazards, Promise, Survived, keeps_acknowledged, promise,
@@ -171,6 +177,13 @@ impl DatabaseConfig {
     /// If the system, a setting or a value is unknown, with the known ones.
     pub fn choice(&self) -> Result<DatabaseSettings<'_>, String> {
         let Some(system) = Settings::named(&self.system) else {
+            if let Some((system, Variant { name, meaning, .. })) = Variant::named(&self.system) {
+                return Err(format!(
+                    "{name} is {meaning}, which this command cannot set up; expected {}, `quorate explain {name}`, or \
+                     --connect with the URL of a cluster that already runs",
+                    system.name
+                ));
+            }
             let names: Vec<&str> = MODELLED_SYSTEMS.iter().map(|system| system.name).collect();
             let names = names.join(", ");
             let real = driver::named(&self.system).map(|_| {
@@ -191,8 +204,12 @@ impl DatabaseConfig {
         let defaults = system.settings.iter().map(|setting| setting.default_for(n));
         let mut values: Vec<Value> = defaults.collect();
         let mut given = vec![false; values.len()];
-        for (name, text) in &self.settings {
-            for (index, value) in system.resolve(name, text, n, &self.settings).map_err(fault)? {
+        let mut settings = Cow::Borrowed(&self.settings);
+        if let Some(manager) = system.behaviour.manager {
+            (manager.translate)(&Vec::new(), settings.to_mut()).map_err(fault)?;
+        }
+        for (name, text) in settings.iter() {
+            for (index, value) in system.resolve(name, text, n, &settings).map_err(fault)? {
                 if std::mem::replace(&mut given[index], true) {
                     return Err(fault(self.given_twice(system, name)));
                 }
@@ -261,7 +278,8 @@ impl DatabaseSettings<'_> {
         if (behaviour.has_transactions)(old) {
             return (behaviour.has_transactions)(self);
         }
-        self.values == old.values || (behaviour.is_advised)(self)
+        let suits_manager = old.manager().is_none_or(|manager| (manager.is_advised)(old, self));
+        self.values == old.values || (behaviour.is_advised)(self) && suits_manager
     }
 
     /// The guarantee, given the translation.

@@ -350,10 +350,18 @@ impl DatabaseSettings<'_> {
                 .chain(settings)
                 .collect();
         }
-        let all = self.system.settings.iter().zip(&self.values);
-        let given = all.filter(|(setting, value)| setting.default_for(self.n()) != **value);
-        let settings = given.flat_map(|(setting, value)| setting.arguments(*value));
-        ["--rf".to_owned(), self.replicas.to_string()].into_iter().chain(settings).collect()
+        let mut arguments = vec!["--rf".to_owned(), self.replicas.to_string()];
+        let of_manager = self.in_words_of_manager();
+        for (setting, value) in self.system.settings.iter().zip(&self.values) {
+            let is_replaced = of_manager.is_some() && self.is_managed(setting);
+            if setting.default_for(self.n()) != *value && !is_replaced {
+                arguments.extend(setting.arguments(*value));
+            }
+        }
+        for (name, value) in of_manager.unwrap_or_default() {
+            arguments.extend(["--set".to_owned(), format!("{name}={value}")]);
+        }
+        arguments
     }
 
     /// Whether all clients take their timestamps from one clock.

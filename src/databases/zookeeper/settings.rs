@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use quorate_harness::promise::Condition;
 use quorate_harness::protocol::Protocol;
 use quorate_harness::quorum::Formula;
 
@@ -9,7 +10,7 @@ use crate::settings::behaviour::{Behaviour, ModeSettings};
 use crate::settings::safe::SafeSetting;
 use crate::settings::table::{DatabaseSetting, Settings, Size, Value};
 use crate::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, only_in_rule};
-use crate::settings::{DatabaseSettings, Model};
+use crate::settings::{Assumption, DatabaseSettings, Model};
 use crate::topology::{Replicas, Role, Rules, Topology};
 
 const READ: DatabaseSetting =
@@ -53,6 +54,7 @@ pub(super) static ZOOKEEPER: Settings = Settings {
         roles: &[Role::Primary, Role::Learner],
         properties: &["weight", "group"],
         complete: |_, _, topology| check_groups(topology),
+        assumes,
         modes: &[ModeSettings::write("set", &[])],
         ..Behaviour::BASE
     },
@@ -62,6 +64,13 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     let reads = if choice.word(&READ) == "sync" { "sync" } else { "any" };
     let cluster = Model::new(Protocol::Raft, choice.n()).mode("reads", reads);
     Ok(if choice.word(&FORCE_SYNC) == "no" { cluster.synced(false) } else { cluster })
+}
+
+/// A server refuses a client that has seen a later zxid than its own. A client with a new session has seen none.
+fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
+    let sessions = Assumption::new(Assumption::SESSIONS, "each client keeps its session");
+    let may_lag = choice.n() > 1 && choice.word(&READ) == "plain";
+    Vec::from_iter(may_lag.then_some(sessions.or_else(Condition::Eventual)))
 }
 
 /// A quorum has more than half of the weight in more than half of the groups that have any.

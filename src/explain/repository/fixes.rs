@@ -77,6 +77,7 @@ impl Edit {
         match self {
             Self::Set(index, value) => {
                 let setting = &system.settings[*index];
+                let old = deployment.config(&deployment.datasets[0]).ok()?;
                 apply_options(
                     &mut deployment.datasets[0],
                     system,
@@ -88,6 +89,13 @@ impl Edit {
                     deployment.knowledge.fixes.get(&*format!("{}={value}", setting.option))
                 {
                     return Some((*text).to_owned());
+                }
+                let old = old.choice().ok()?;
+                if old.is_managed(setting) {
+                    let new = deployment.config(&deployment.datasets[0]).ok()?;
+                    let new = new.choice().ok().filter(|new| new.is_advised_after(&old))?;
+                    let changes = new.written_changes_from(&old);
+                    return (!changes.is_empty()).then(|| format!("set {changes}"));
                 }
                 Some(match setting.written {
                     "" => format!("{} at {value} in all clients", setting.option),
@@ -232,6 +240,7 @@ impl Lint<'_> {
             knowledge: quorate_databases::cluster::Knowledge {
                 clients_in: deployment.knowledge.clients_in.clone(),
                 fixes: deployment.knowledge.fixes.clone(),
+                manager: deployment.knowledge.manager.clone(),
                 ..Default::default()
             },
             ..Deployment::default()

@@ -11,12 +11,13 @@ mod words;
 
 use std::ops::Range;
 
-use crate::nemesis::{Fault, FaultAction, FaultKind, StoreEvent};
+use crate::nemesis::{Comeback, Fault, FaultAction, FaultKind, StoreEvent};
 use crate::protocol::{CENTRES_MAX, ClientGroup, Key, NodeId, NodeSet, Ring};
 use crate::support::time::{Nanos, SECOND};
 
+pub use nodetool::Nodetool;
 pub use outage::Outage;
-pub use parse::{Names, begins_with_factor, last_added_node};
+pub use parse::{Names, begins_with_factor, check_commands, last_added_node};
 pub use state::State;
 
 /// The sets of nodes are enumerated.
@@ -172,6 +173,22 @@ impl Runbook {
     pub fn has_rebuild(&self) -> bool {
         self.faults()
             .any(|fault| matches!(fault.change, FaultAction::Event(StoreEvent::Rebuild(_))))
+    }
+
+    /// Whether a node loses data, and a later repair may be incremental. Such a repair skips what an earlier one has marked.
+    pub fn may_refill_incrementally(&self) -> bool {
+        let loses_data = |step: &Step| {
+            step.faults().iter().any(|fault| {
+                matches!(
+                    fault.change,
+                    FaultAction::Event(
+                        StoreEvent::LoseDisk(_, Comeback::Empty) | StoreEvent::Restore(_)
+                    )
+                )
+            })
+        };
+        let mut later = self.steps.iter().skip_while(|step| !loses_data(step));
+        later.any(|step| words::of_nodetool(&step.text, nodetool::leaves_mode_open) == Some(true))
     }
 
     /// Whether some node misses hours of deletes, and then brings its data back.

@@ -71,18 +71,23 @@ fn split(text: &str) -> impl Iterator<Item = &str> {
     all.filter(|word| !word.is_empty()).skip_while(|word| is_marker(word))
 }
 
-/// The step that a command of the vendor stands for; `None` if the text is no such command.
-pub(super) fn of_vendor(text: &str) -> Option<Result<String, String>> {
+/// Applies a function to the words after `nodetool`; `None` if the text is no such command.
+pub(super) fn of_nodetool<T>(text: &str, then: impl FnOnce(&[&str]) -> T) -> Option<T> {
     let text = text.to_lowercase();
     let words: Vec<&str> = split(&text).filter(|word| *word != "sudo").collect();
     let is_program = |word: &str| word.rsplit('/').next() == Some("nodetool");
     match words[..] {
-        [program, ref rest @ ..] if is_program(program) => Some(super::nodetool::step(rest)),
+        [program, ref rest @ ..] if is_program(program) => Some(then(rest)),
         ["ssh", host, program, ref rest @ ..] if is_program(program) => {
-            Some(super::nodetool::step(&[&["-h", host], rest].concat()))
+            Some(then(&[&["-h", host], rest].concat()))
         }
         _ => None,
     }
+}
+
+/// The step that a command of the vendor stands for; `None` if the text is no such command.
+pub(super) fn of_vendor(text: &str) -> Option<Result<String, String>> {
+    of_nodetool(text, super::nodetool::step)
 }
 
 /// The words of a step, in lower case. A duration is one word.

@@ -3,6 +3,7 @@
 mod clients;
 mod ring;
 
+use super::nodetool::{Nodetool, check_vendor};
 use super::words::{self, is_name};
 use super::{Function, Runbook, State, Step, Work};
 use crate::nemesis::{Comeback, Fault, FaultAction, FaultKind, Maintenance, StoreEvent};
@@ -95,6 +96,16 @@ pub fn begins_with_factor(text: &str) -> bool {
     let words = lines_of(text).next().map_or_default(|(_, line)| words::of(line));
     words.first().is_some_and(|verb| verb == "replication-factor")
         && !words.iter().any(|word| word == "serving")
+}
+
+/// Refuses the commands of a text that this vendor's `nodetool` does not carry out. An error has its line, from 0.
+pub fn check_commands(text: &str, vendor: Nodetool) -> Result<(), (usize, String)> {
+    for (line, step) in lines_of(text) {
+        if let Some(Err(problem)) = words::of_nodetool(step, |words| check_vendor(words, vendor)) {
+            return Err((line, problem));
+        }
+    }
+    Ok(())
 }
 
 /// The steps that take away what the text adds before it has removed it.
@@ -344,7 +355,7 @@ impl Parser<'_> {
                 return Err("no node is up; expected `start` first".to_owned());
             }
             ["repair", "all"] if !self.state.down.is_empty() => {
-                return Err("a repair of all nodes fails while one is down; expected `start` first, `nodetool repair --full --force`, or the step `repair`".to_owned());
+                return Err("while a node is down, this repair fails or leaves out that node's primary ranges; expected `start` first, Cassandra's `nodetool repair --full --force` without -pr, or the step `repair`".to_owned());
             }
             ["repair"] | ["repair", "all"] => {
                 whole(&FaultKind::REPAIR, FaultAction::Event(StoreEvent::Repair))

@@ -163,7 +163,12 @@ pub(super) fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<De
         dataset,
         &[configuration, &dynamic].map(|it| it.at("postgresql.parameters")),
     )?;
-    if dataset.settings.iter().all(|(name, _)| name != "fsync" && name != "synchronous_commit") {
+    // A fix is only searched for a cluster whose members are known.
+    let is_template = deployment.topology.nodes.is_empty();
+    let has_other_cause = |(name, value): &(String, String)| {
+        name == "fsync" || name == "synchronous_commit" || value == STRICT
+    };
+    if is_template && !dataset.settings.iter().any(has_other_cause) {
         let fix =
             "set synchronous_mode and synchronous_mode_strict to true, with 3 members or more";
         deployment.knowledge.fixes.insert("durability", fix);
