@@ -73,7 +73,7 @@ fn row(name: &str, file: &Path, is_valid: bool, quorate: &Path, porcupine: &Path
 }
 
 /// The mean CPU time of a command, which must exit with this code.
-fn seconds(command: &mut Command, code: i32) -> f64 {
+pub(crate) fn seconds(command: &mut Command, code: i32) -> f64 {
     let (begun, mut count) = (cpu_seconds_of_children(), 0);
     loop {
         let status = command.stdout(Stdio::null()).status().expect("it starts");

@@ -3,7 +3,7 @@
 //! and transactions, and a corpus of other projects' histories, if there is one.
 //!
 //! `cargo bench --features bench --bench peers` runs all parts, and `... -- specialised` only that one. `QUORATE_HUGE=1`
-//! adds a history of a hundred million operations. `QUORATE_BINARY` names another build of `quorate` for the part `kv`.
+//! adds a history of a hundred million operations. `QUORATE_BINARY` names another build of `quorate` for the parts `kv` and `own-model`.
 
 #[path = "../../checker/benches/cliffs/foreign.rs"]
 mod foreign;
@@ -28,6 +28,7 @@ mod end_to_end;
 mod formats;
 mod kv;
 mod machine;
+mod own_model;
 mod specialised;
 
 use std::fs::{self, File};
@@ -188,9 +189,12 @@ fn porcupine(binary: &Path, file: &Path) -> Cost {
 
 fn main() {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let parts: [(&str, &dyn Fn()); 6] = [
+    let parts: [(&str, &dyn Fn()); 7] = [
         ("porcupine", &|| beside_porcupine(dir)),
-        ("kv", &|| stores_beside_porcupine(dir)),
+        ("kv", &|| {
+            with_programs(dir, &|ours, theirs| kv::table(dir, ours, theirs, Path::new(SOURCE)));
+        }),
+        ("own-model", &|| with_programs(dir, &|ours, theirs| own_model::table(dir, ours, theirs))),
         ("curve", &curve),
         ("files", &|| end_to_end::table(dir)),
         ("specialised", &|| specialised::table(dir)),
@@ -211,13 +215,14 @@ fn main() {
     }
 }
 
-fn stores_beside_porcupine(dir: &Path) {
+/// Calls `compare` with the paths of Quorate and Porcupine.
+fn with_programs(dir: &Path, compare: &dyn Fn(&Path, &Path)) {
     let Some(porcupine) = build_porcupine(dir) else {
         return println!("skipped: needs go, to build Porcupine");
     };
     let quorate = std::env::var_os("QUORATE_BINARY");
     let quorate = quorate.unwrap_or_else(|| env!("CARGO_BIN_EXE_quorate").into());
-    kv::table(dir, Path::new(&quorate), &porcupine, Path::new(SOURCE));
+    compare(Path::new(&quorate), &porcupine);
 }
 
 fn beside_porcupine(dir: &Path) {

@@ -42,6 +42,7 @@ impl Property {
     /// What a history lacks to show that this holds, the most important first.
     pub fn gaps(self, history: &LoadedHistory) -> Vec<Gap> {
         let mut gaps = history.gaps();
+        gaps.extend(history.gap_of_check());
         gaps.extend((!history.could_fail()).then_some(Gap::NoRead));
         gaps.extend(
             (self.is_real_time() && !history.has_invocations).then_some(Gap::NoInvocations),

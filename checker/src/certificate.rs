@@ -11,7 +11,8 @@ use crate::model::{HistoryOptions, KeyOrder, Object};
 use crate::transactions::Isolation;
 use crate::verdict::Verdict;
 
-const VERSION: u32 = 1;
+/// The latest version. It adds the model `own`, so certificates of other models keep version 1.
+const VERSION: u32 = 2;
 
 /// Proofs for all keys of one history. Operations are identified by the position of their invocation among all
 /// events of the file, counting from 1.
@@ -88,6 +89,7 @@ impl CertifiedReading {
             allow_internal_anomalies: self.allow_internal_anomalies,
             version_order: self.version_order.clone(),
             key_order: self.key_order,
+            program: None,
         }
     }
 }
@@ -152,7 +154,8 @@ pub struct CitedCall {
 impl Certificate {
     /// A certificate without proofs for a history of `events` events.
     pub(crate) fn new(reading: CertifiedReading, events: u32) -> Self {
-        Self { version: VERSION, reading, events, isolation: None, keys: Vec::new() }
+        let version = if reading.model == Object::Own { VERSION } else { 1 };
+        Self { version, reading, events, isolation: None, keys: Vec::new() }
     }
 
     /// Writes the certificate as one line of JSON.
@@ -186,7 +189,11 @@ impl Certificate {
             Ok(certificate) => certificate.version,
             Err(_) => serde_json::from_slice(text).map_or(VERSION, |Versioned { version }| version),
         };
-        if version == VERSION { Ok(read?) } else { Err(UnreadableCertificate::Version(version)) }
+        if (1..=VERSION).contains(&version) {
+            Ok(read?)
+        } else {
+            Err(UnreadableCertificate::Version(version))
+        }
     }
 }
 
@@ -198,7 +205,7 @@ pub enum UnreadableCertificate {
     Json(#[from] serde_json::Error),
     /// The certificate has another format version.
     #[error(
-        "{}certificate version {version}; expected version {VERSION}",
+        "{}certificate version {version}; expected version 1 or {VERSION}",
         if *.0 > VERSION { "written by a newer version of quorate: " } else { "" },
         version = .0
     )]

@@ -97,7 +97,7 @@ pub use gap::{Gap, StoredGaps};
 pub use hierarchy::{Consistency, Hierarchy, Link, ModelResult, Violation, hierarchy};
 pub use history::{Builder, History, KeyHistory, Op};
 pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};
-pub use model::{HistoryOptions, KeyOrder, Object};
+pub use model::{HistoryOptions, KeyOrder, Object, Program};
 pub use plain::{Batches, Entry, PlainEvent};
 pub use read::{
     Batch, Blocks, ClientLog, Decoded, FieldName, Format, IndexOrder, MergedLogs, ReadOptions,

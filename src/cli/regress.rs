@@ -30,6 +30,8 @@ const EXAMPLES: &str = "Examples:
       the same with other settings of a simulated database
   quorate regress findings --quick
       while you work on a fix: a few runs of the faults around each failure
+  quorate regress f.toml --known known.toml
+      confirms one fix while other known bugs remain
   git bisect run sh -c 'make || exit 125; quorate regress f.toml --quick --bisect'
       finds the commit that has brought a bug
 
@@ -51,6 +53,9 @@ pub(super) struct RegressArgs {
     /// several workloads.
     #[arg(long, value_name = "WORKLOAD")]
     against: Vec<PathBuf>,
+    /// File of known findings, as `accept` writes it. On real nodes, these only fail their own tests.
+    #[arg(long, value_name = "FILE")]
+    known: Option<PathBuf>,
     /// Test a simulated database with these settings, instead of the cluster that the findings were saved with.
     #[arg(long, value_name = "SYSTEM", conflicts_with = "against")]
     like: Option<String>,
@@ -119,6 +124,7 @@ impl RegressArgs {
             against,
             is_quiet: self.output.hides_progress(),
             findings: self.findings.clone(),
+            known: self.known.clone(),
             like: self.like.clone(),
             database: self.database.plain(),
             time: self.time,

@@ -1,5 +1,7 @@
 //! `quorate shrink`.
 
+mod on_nodes;
+
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -26,6 +28,10 @@ use super::output::OutputArgs;
 use super::{Exit, find_named};
 use crate::cli::options::files::output_file;
 use crate::cli::options::named::load;
+use crate::cli::options::number::number_in;
+
+const SIMULATED_TIME: Duration = Duration::from_secs(30);
+const REAL_TIME: Duration = Duration::from_mins(9);
 
 const EXAMPLES: &str = "Examples:
   quorate shrink store/20261123T201500-stale-read-7
@@ -34,20 +40,24 @@ const EXAMPLES: &str = "Examples:
       the same for a workload and a seed
   quorate shrink workload.toml --seed 7 --anomaly lost-write --save bug.toml
       preserve this one of several anomalies
+  quorate shrink findings/store.node-failure.after-crash.toml
+      reduce a finding on real nodes to a few faults
 
 If a run has no violation, but some client is unavailable after the last fault,
 the result is the smallest workload that reproduces this with the same seed.
 
-For the run of a real system, the result is a script in which the model of
-that system shows the same anomaly.
+On nodes that Quorate starts, it takes any finding: a violation, a crash, a
+forbidden line or a rule. It runs the nodes again with fewer and shorter faults,
+and saves a workload that it saw fail, with how often that did. If the settings
+of a database allow the anomaly, the result is a script for its model instead.
 
 Exit codes: 0 a reproduction was saved, 1 nothing to shrink or the model cannot
-show it, 2 interrupted or not found in the model.";
+show it, 2 interrupted, or the finding did not come back.";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ShrinkArgs {
-    /// A run directory, or a workload file (default: the latest run).
+    /// A run directory, a saved finding, or a workload file (default: the latest run).
     #[arg(value_name = "RUN|WORKLOAD")]
     path: PathBuf,
     /// Seed, required for a workload file without a script or a seed.
@@ -56,9 +66,12 @@ pub(super) struct ShrinkArgs {
     /// Anomaly to preserve (default: the most relevant one).
     #[arg(long, value_name = "NAME", value_parser = anomaly)]
     anomaly: Option<NamedAnomaly>,
-    /// Time limit, after which the smallest reproduction so far is the result.
-    #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration, default_value = "30s")]
-    time: Nanos,
+    /// Time limit, after which the smallest reproduction so far is the result (default: 30s, or 9m on real nodes).
+    #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
+    time: Option<Nanos>,
+    /// Number of parallel runs of real nodes (default: up to 4, as the machine has room).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
+    jobs: Option<u16>,
     /// File for the result, with its picture next to it as .svg (default: named after the workload).
     #[arg(long, value_name = "FILE", value_parser = output_file(Kind::Workload))]
     save: Option<OutputFile>,
@@ -73,6 +86,10 @@ fn anomaly(name: &str) -> Result<NamedAnomaly, String> {
 }
 
 impl ShrinkArgs {
+    fn time_or(&self, default: Duration) -> Duration {
+        self.time.map_or(default, Duration::from_nanos)
+    }
+
     /// The workload and seed to shrink.
     fn subject(&self) -> Result<(Workload, Seed)> {
         if self.path.is_dir() {
@@ -80,7 +97,8 @@ impl ShrinkArgs {
             let seed = dir.info()?.seed;
             let mut workload = load(&dir.file("workload.toml"))?.resolve_to_run()?;
             let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
-            workload.name = name.unwrap_or(workload.name);
+            // The findings of real nodes are named after their workload.
+            workload.name = name.filter(|_| !workload.is_real()).unwrap_or(workload.name);
             if self.seed.is_some() {
                 bail!(
                     "--seed conflicts with a run directory, which has its own seed; expected one of the two"
@@ -89,7 +107,8 @@ impl ShrinkArgs {
             return Ok((workload, seed));
         }
         let file = load(&self.path)?;
-        let workload = file.resolve()?;
+        let workload = file.resolve_to_run()?;
+        let workload = if workload.is_real() { workload } else { file.resolve()? };
         match (self.seed.or(file.seed()), &workload.script) {
             (Some(seed), _) => Ok((workload, seed)),
             (None, Some(_)) => Ok((workload, Seed(0))),
@@ -110,7 +129,7 @@ fn shrink_stuck(
     let smallest =
         shrink::shrink_unavailable(workload, seed, interrupt.cancel(), &mut |smallest| {
             progress.describe(|| loaded(smallest));
-            begun.elapsed() < Duration::from_nanos(args.time)
+            begun.elapsed() < args.time_or(SIMULATED_TIME)
         });
     drop(progress);
     let Some(smallest) = smallest else {
@@ -190,12 +209,15 @@ fn loaded(workload: &Workload) -> String {
 /// Shrinks a run, and saves and prints the result.
 pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     let (workload, seed) = args.subject()?;
+    if workload.is_real() && workload.existing().is_none() && !is_shown_by_model(args, &workload) {
+        return on_nodes::shrink(args, workload, seed);
+    }
     let interrupt = Interrupt::listen()?;
     if workload.is_real() {
         return shrink_real(args, &workload, interrupt);
     }
     let begun = Instant::now();
-    let time = Duration::from_nanos(args.time);
+    let time = args.time_or(SIMULATED_TIME);
     // The time limit is only looked at between runs, and a single run may take days.
     let limit = interrupt
         .limit(Some(time.saturating_add(Duration::from_nanos(quorate_run::runner::bounds::GRACE))));
@@ -224,13 +246,25 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     Ok(exit)
 }
 
+/// Whether a run only has anomalies that the model of its system may have, too. Seconds of simulation then explain them.
+fn is_shown_by_model(args: &ShrinkArgs, real: &Workload) -> bool {
+    let is_weak = |model: Workload| {
+        promise(&model.config, model.hazards()).condition != Condition::Linearizable
+    };
+    real.model().is_ok_and(is_weak)
+        && VerdictFile::read(&args.path.join("verdict.json")).is_ok_and(|verdict| {
+            let mut anomalies = verdict.violations.iter().map(|violation| violation.anomaly);
+            !verdict.is_broken() && anomalies.any(|anomaly| Anomaly::REGISTER.contains(&anomaly))
+        })
+}
+
 /// Reproduces the anomaly of a real system's run in the model of that system.
 fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Result<Exit> {
     let path = args.path.join("verdict.json");
     let verdict = VerdictFile::read(&path).context("expected a run that has ended")?;
     if verdict.verdict.is_none() {
         anyhow::bail!(
-            "{}: a node has ended this run before its history was checked; expected a run with an anomaly",
+            "{}: a node has ended this run before its history was checked; expected a run with an anomaly, or nodes that Quorate starts",
             args.path.display()
         );
     }
@@ -267,7 +301,7 @@ fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Resu
         ));
     }
     let progress = Progress::begin("searching the model", None, args.output.hides_progress());
-    let limit = interrupt.limit(Some(Duration::from_nanos(args.time)));
+    let limit = interrupt.limit(Some(args.time_or(SIMULATED_TIME)));
     let shrunk = shrink::shrink_in_model(&model, anomaly, limit.cancel());
     let early = if limit.end() || interrupt.pressed() { "was stopped, and had " } else { "" };
     drop(progress);

@@ -3,12 +3,13 @@
 use std::fs::File;
 use std::io::BufReader;
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::{
     Assessment, Budget, Certificate, CertifiedReading, Datum, FailedCas, LoadedHistory, NilRead,
-    Object, Property, Verdict,
+    Object, Program, Property, Verdict,
 };
 use quorate_commands::history::source::{self, load};
 use quorate_harness::support::escape::shell_word;
@@ -18,7 +19,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::output::{CiArgs, OutputArgs, completed};
-use crate::cli::options::reading::FileArgs;
+use crate::cli::options::reading::{FileArgs, parse_model_command};
 
 const EXAMPLES: &str = "Examples:
   quorate verify store/20261123T201500-atomic-n3-r2-w2-42
@@ -37,6 +38,9 @@ pub(super) struct VerifyArgs {
     history: PathBuf,
     /// The certificate to verify (default: that of the run).
     certificate: Option<PathBuf>,
+    /// The program that is the model, as for `quorate check`. A certificate never names one.
+    #[arg(long, value_name = "COMMAND", value_parser = parse_model_command)]
+    model_command: Option<Arc<dyn Program>>,
     #[command(flatten)]
     file: FileArgs,
     #[command(flatten)]
@@ -80,7 +84,7 @@ fn options(reading: &CertifiedReading, file: &FileArgs) -> String {
         key_order,
     } = reading;
     let options = [
-        (*model != Object::Register).then(|| format!("--model {model}")),
+        (![Object::Register, Object::Own].contains(model)).then(|| format!("--model {model}")),
         (*initial != Datum::Nil)
             .then(|| format!("--initial {}", shell_word(json!(initial).to_string()))),
         (*failed_cas == FailedCas::Mismatch).then(|| "--failed-cas mismatch".to_owned()),
@@ -117,7 +121,14 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let file = File::open(&path).with_context(|| format!("cannot open {}", path.display()))?;
     let certificate =
         Certificate::read(BufReader::new(file)).with_context(|| path.display().to_string())?;
-    let reading = certificate.reading.to_reading();
+    let mut reading = certificate.reading.to_reading();
+    reading.program.clone_from(&args.model_command);
+    let model = certificate.reading.model;
+    ensure!(
+        model == Object::Own || reading.program.is_none(),
+        "{}: its proofs are for the model {model}; expected no --model-command",
+        path.display()
+    );
     let loaded =
         load(&args.history(), &args.file.options(), &reading, args.output.hides_progress())?;
     let verified = loaded.recorded.verify(&certificate).or_else(|rejection| {

@@ -25,6 +25,7 @@ pub mod probe;
 pub mod progress;
 pub mod prove;
 pub mod recommend;
+pub mod reduce;
 pub mod regress;
 pub mod request;
 pub mod run;

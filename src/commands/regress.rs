@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_campaigns::nights::{
-    FINDINGS, Regression, RegressionTest, Tests, has_nights, warn_of_deleted_findings,
+    FINDINGS, Known, Regression, RegressionTest, Tests, has_nights, warn_of_deleted_findings,
 };
 use quorate_harness::support::time::Nanos;
 use quorate_output::report::regressions_answer;
@@ -28,6 +28,7 @@ pub struct Regress {
     pub against: Vec<NamedFile>,
     pub is_quiet: bool,
     pub findings: Vec<PathBuf>,
+    pub known: Option<PathBuf>,
     pub like: Option<String>,
     pub database: DatabaseOptions,
     pub time: Option<Nanos>,
@@ -112,7 +113,9 @@ fn tests_of(args: &Regress) -> Result<(Tests, Vec<Workload>)> {
 pub fn run_tests(args: &Regress) -> Result<(Reply, Vec<Regression>)> {
     let (Tests { ready, unreadable }, against) = tests_of(args)?;
     let mut suite = Suite::new(unreadable, args.jobs);
+    let known = args.known.as_deref().map(Known::read).transpose().context("--known")?;
     for mut test in ready {
+        test.known = known.clone().unwrap_or_default();
         if args.quick {
             test.make_quick();
         }

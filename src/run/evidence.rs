@@ -77,6 +77,10 @@ pub struct StoreEvidence {
     pub forbidden_lines: Vec<ForbiddenLine>,
     /// Why a log could not be searched for them, as a clause.
     pub unread_log: Option<String>,
+    /// How often nodes have logged each line of `must_reach`, by its name.
+    pub reached: BTreeMap<String, u64>,
+    /// Whether other runs may reach what this one has not.
+    pub is_one_of_many: bool,
     /// The first successful answer whose result had the wrong form.
     pub wrong_form: Option<WrongForm>,
     /// `None` unless the transfers of banks must last.

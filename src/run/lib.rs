@@ -16,6 +16,7 @@ pub mod judge;
 pub mod known_bugs;
 mod ledgers;
 pub mod life;
+pub mod own_model;
 pub mod probe;
 pub mod record;
 pub mod replay;

@@ -20,7 +20,9 @@ use quorate_workload::{Target, Workload};
 
 use crate::evidence::{NodeFailure, StoreEvidence};
 use crate::judge::gate::{Marks, Shortfall, despite_shortfall};
-use crate::judge::{Headline, Judged, Mark, Summary, gaps_of_streamed, judge, streamed, summarize};
+use crate::judge::{
+    Headline, Judged, Mark, Summary, gaps_of_streamed, judge, streamed, summarize, try_model,
+};
 use crate::record::Recorder;
 use crate::runner::bounds::{Bounds, Cut};
 use crate::runner::{
@@ -55,6 +57,8 @@ pub struct Options<'r> {
     pub until_violation: bool,
     /// Does not wait long for nodes once one has logged a forbidden line. A campaign does, since that line may be accepted.
     pub is_impatient: bool,
+    /// Whether it belongs to a campaign, which judges what its runs have reached together.
+    pub is_one_of_many: bool,
     /// Keeps the history out of memory, so that it is not checked at the end.
     pub record_only: bool,
     /// The limits on time and memory.
@@ -128,6 +132,7 @@ impl Life<'_> {
     /// Carries out the run. If its cluster does not start, the cause of the error is a [`LiveError`].
     pub fn run(mut self, observer: &mut dyn Observer) -> Result<Outcome> {
         let (workload, dir) = (self.workload, self.dir);
+        try_model(workload.clients.registers.object, self.paths.cancel)?;
         dir.replace("workload.toml", |out| {
             out.write_all(workload_file::text(workload, None).as_bytes())
         })?;
@@ -156,6 +161,8 @@ impl Life<'_> {
         if matches!(workload.target, Target::Installed(_)) {
             run.read_repeated_errors(workload, dir.path());
             run.search_logs(workload, dir.path());
+            run.evidence.reached = run.count_reached(workload, dir.path());
+            run.evidence.is_one_of_many = self.options.is_one_of_many;
             run.ask_rule(workload, &self.paths);
         }
         self.save_end(&run, digest?)?;

@@ -333,6 +333,7 @@ impl<'f> Recorder<'f> {
             | Action::Echo(value)
             | Action::Own { value, .. } => Datum::Int(value),
             Action::Lock(action) => action.argument(),
+            Action::Modelled(action) => action.argument(),
             Action::Call(procedure) => procedure.argument(),
             Action::Transact(transaction) => transaction.datum(self.object, operation.key),
             Action::Cas { expected, new } => Datum::List(vec![datum(expected), Datum::Int(new)]),

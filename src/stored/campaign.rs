@@ -13,8 +13,8 @@ use crate::verdict::OUT_OF_BUDGET;
 /// `campaign.json`. `rows.jsonl` has its version.
 pub const MANIFEST: Format = Format {
     name: "a campaign",
-    version: 7,
-    earlier: &[(1, add_parts), (4, unchanged), (5, unchanged), (6, unchanged)],
+    version: 8,
+    earlier: &[(1, add_parts), (4, unchanged), (5, unchanged), (6, unchanged), (7, unchanged)],
 };
 
 /// `schedules.json`.

@@ -71,3 +71,10 @@ pub(crate) fn simulator_of(dir: &Path) -> Option<u64> {
 pub fn is_node_failure(failure: &str) -> bool {
     failure.starts_with("BUG: node")
 }
+
+/// The error of that node with the end of its log, as a campaign has it. Between the two, the file has a title.
+pub fn node_error(failure: &str) -> Option<String> {
+    let (headline, evidence) = failure.split_once("\n\n").filter(|_| is_node_failure(failure))?;
+    let (_, log) = evidence.split_once('\n')?;
+    Some(format!("{}; {}", headline.strip_prefix("BUG: ")?, log.trim_end()))
+}

@@ -1,6 +1,9 @@
 //! The fields that the tables `server` and `system` share for a client of the user: its program, the guarantee that it
 //! should see, and what its errors mean.
 
+use std::sync::Arc;
+
+use quorate_databases::cluster::own_server::MustReach;
 use quorate_databases::cluster::own_server::{
     ErrorRule, NamedSettings, OwnRule, ResponsePattern, ServerInterface,
 };
@@ -235,6 +238,25 @@ impl Workload {
         let object =
             if self.builds_locks() { Object::Register } else { self.clients.registers.object };
         !self.is_described() || !self.sends_calls() || self.offered_objects().contains(&object)
+    }
+
+    /// The lines that its nodes must log.
+    pub fn must_reach(&self) -> &[MustReach] {
+        self.own_server().map_or(&[], |server| &server.additions.must_reach)
+    }
+
+    /// The same workload for a reproduction, which only has to reach its bug.
+    #[must_use]
+    pub fn without_must_reach(&self) -> Self {
+        let mut workload = self.clone();
+        if let Some(server) =
+            workload.target.real_mut().and_then(|real| real.spec_mut().server.as_mut())
+        {
+            let server = Arc::make_mut(server);
+            server.additions.must_reach.clear();
+            server.fields.remove("must_reach");
+        }
+        workload
     }
 
     /// The rule of the user that judges its history, if there is one.

@@ -36,7 +36,7 @@ pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, Workloa
     let supported = supported(traits);
     // Errors list the others only where they are supported.
     let common = [Object::Register, Object::Counter, Object::Set, Object::Queue, Object::Log];
-    let all = Object::ALL.into_iter();
+    let all = Object::ALL.into_iter().chain(own(traits));
     let all = all.filter(|object| {
         supported.contains(object)
             || common.contains(object)
@@ -77,7 +77,11 @@ fn supported(traits: &NodeTraits) -> Vec<Object> {
         traits.has_cas && !matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
     let built =
         Some(Object::FencedMutex).filter(|lock| has_locks && !traits.objects.contains(lock));
-    traits.objects.iter().copied().chain(built).collect()
+    traits.objects.iter().copied().chain(built).chain(own(traits)).collect()
+}
+
+fn own(traits: &NodeTraits) -> impl Iterator<Item = Object> {
+    traits.real.iter().flat_map(|real| real.spec.own_objects())
 }
 
 /// Whether the resource of a lease checks tokens.
@@ -174,9 +178,7 @@ pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mi
             .as_ref()
             .map(|real| &real.spec)
             .filter(|spec| spec.stated(object).is_some());
-        if spec.is_some_and(|spec| {
-            Object::ALL.into_iter().any(|other| spec.stated(other).is_some() && is_meant(other))
-        }) {
+        if spec.is_some_and(|spec| spec.clients.objects.iter().any(|(other, _)| is_meant(*other))) {
             return Ok(default_mix(object));
         }
         return wrong(format!(

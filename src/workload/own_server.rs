@@ -4,6 +4,7 @@ mod additions;
 mod guarantee;
 mod http;
 pub(super) mod objects;
+mod own_object;
 mod secrets;
 mod settings;
 mod unused;
@@ -49,7 +50,7 @@ const COMMANDS: [&str; 12] = [
     "backup",
     "restore",
 ];
-const OTHERS: [&str; 33] = [
+const OTHERS: [&str; 34] = [
     "port",
     "peer",
     "http",
@@ -81,6 +82,7 @@ const OTHERS: [&str; 33] = [
     "services",
     "faults",
     "forbidden_logs",
+    "must_reach",
     "redelivery",
     "rule",
 ];
@@ -168,8 +170,9 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
                 "the templates in [server.http] offer the operations; expected only these",
             ));
         }
-        spec.clients.operations =
-            functions::optional().filter(|name| api.templates.contains_key(name)).collect();
+        spec.clients.operations = functions::optional()
+            .filter(|name| api.templates.contains_key(name) && !spec.has_own_operation(name))
+            .collect();
     }
     let system = own_server::system(&server);
     let [read, write] =
@@ -330,7 +333,7 @@ fn description(file: &File, spec: &ClusterSpec, found: &mut Secrets) -> Resolved
         all.extend(command(file, name, &settings)?.map(|command| (name, command)));
     }
     let mut further = BTreeMap::new();
-    let additions = additions::read(file, &mut further)?;
+    let additions = additions::read(file, spec, &mut further)?;
     for (name, command) in further {
         check_command(file, name.split('.').next().unwrap_or(name), &command, &settings)?;
         all.insert(name, command);

@@ -70,6 +70,7 @@ mod options;
 mod outages;
 mod outputs;
 mod own_logs;
+mod own_models;
 mod own_quorums;
 #[cfg(feature = "parquet")]
 mod parquet;

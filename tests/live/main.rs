@@ -22,6 +22,7 @@ mod matrix;
 mod netns;
 mod nodes;
 mod objects;
+mod own_models;
 mod own_quorums;
 mod own_server;
 mod parity;

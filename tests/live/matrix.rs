@@ -16,7 +16,11 @@ const FLAWS: [&str; 8] =
     ["none", "lost", "twice", "reordered", "invented", "forgets", "wrong-form", "never-serves"];
 
 const QUEUE: &[(&str, &str)] = &[("enqueue", "key value"), ("dequeue", "key")];
-const FURTHER_OFFERS: [Offer; 3] = [
+/// It has a model in place of a promise.
+const STACK: Offer = ("pile", "", &[("push", "key value"), ("pop", "key"), ("peek", "key")]);
+const STACK_TABLE: &str = "{ model = 'python3 -S -B stack_model.py', operations = { push = 'unique', pop = {}, peek.reads = true } }";
+const FURTHER_OFFERS: [Offer; 4] = [
+    STACK,
     ("register", "linearizable", &[("write", "key value"), ("read", "key")]),
     ("queue", "exactly-once", QUEUE),
     ("queue", "linearizable", QUEUE),
@@ -109,6 +113,7 @@ impl Cell {
         let more = "forbidden_logs = ['panicked']\nredelivery = '300ms'";
         let shell = store(&[self.offer], matches!(self.interface, Interface::Templates), more);
         let text = fs::read_to_string(shell.path("w.toml")).expect("it was written");
+        let text = text.replace("objects.pile = ''", &format!("objects.pile = {STACK_TABLE}"));
         shell.write("w.toml", text.replace("objects.py", "matrix.py"));
         shell
     }
@@ -194,6 +199,14 @@ fn a_sample_of_flawed_stores_does_not_pass() {
     if is_possible() {
         let flawed = cells().into_iter().filter(|cell| cell.flaw != "none");
         assert_right(flawed.step_by(31), Weather::Calm);
+    }
+}
+
+#[test]
+fn no_flaw_of_an_object_with_its_own_model_passes() {
+    if is_possible() {
+        let is_own = |cell: &Cell| cell.offer == STACK && cell.flaw != "never-serves";
+        assert_right(cells().into_iter().filter(is_own), Weather::Calm);
     }
 }
 

@@ -66,7 +66,13 @@ pub(super) fn store(offers: &[Offer], has_templates: bool, more: &str) -> Shell 
 
 /// Returns all that a command prints with this flaw, on one line.
 #[track_caller]
-fn with_flaw(shell: &Shell, flaw: &str, line: &str, code: i32, phrases: &[&str]) -> String {
+pub(super) fn with_flaw(
+    shell: &Shell,
+    flaw: &str,
+    line: &str,
+    code: i32,
+    phrases: &[&str],
+) -> String {
     let output = shell.command(line).env("QUORATE_FLAW", flaw).output().expect("it starts");
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");

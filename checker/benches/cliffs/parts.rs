@@ -66,7 +66,7 @@ pub(crate) fn run(part: Part, lab: &mut Lab, options: &Options) {
 }
 
 fn draws(lab: &mut Lab, options: &Options) {
-    for object in Object::ALL {
+    for object in Object::ALL.into_iter().filter(|object| *object != Object::Own) {
         assert!(FAMILIES.iter().any(|family| family.object == object), "{object:?} needs a family");
     }
     let is_chosen = |family: &&Family| {

@@ -11,7 +11,7 @@ use crate::datum::Datum;
 use crate::model::{CallCounterexample, Part, States};
 
 /// Maximum number of operations that are described individually.
-const TOLD_MAX: usize = 8;
+pub(super) const TOLD_MAX: usize = 8;
 /// Maximum number of operations in a timeline.
 pub(super) const SHOWN_MAX: usize = 12;
 

@@ -118,6 +118,8 @@ pub(crate) trait Part {
     fn describe(&self, op: u32) -> String;
     /// See [`Model::is_read_only`].
     fn is_read_only(&self, op: u32) -> bool;
+    /// See [`Model::learns_reads`].
+    fn learns_reads(&self) -> bool;
     /// See [`Model::is_tested`].
     fn is_tested(&self) -> bool;
     /// See [`Model::elements`].
@@ -223,6 +225,10 @@ impl<M: Model> Part for Typed<'_, M> {
 
     fn is_read_only(&self, op: u32) -> bool {
         self.model.is_read_only(self.op(op))
+    }
+
+    fn learns_reads(&self) -> bool {
+        self.model.learns_reads()
     }
 
     fn is_tested(&self) -> bool {

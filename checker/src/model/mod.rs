@@ -27,6 +27,7 @@ mod multi_register;
 mod mutex;
 mod object;
 mod predicate;
+mod program;
 mod queue;
 mod reading;
 mod sequence;
@@ -57,6 +58,8 @@ pub use multi_register::{MicroOp, MultiRegister};
 pub use mutex::Mutex;
 pub(crate) use object::Kind;
 pub use predicate::AdyaG2;
+pub(crate) use program::{Asking, Memory, OwnOp, either};
+pub use program::{Program, first_failure};
 pub use queue::{Next, PriorityQueue, Queue, QueueOf, QueueOp, Stack, Storage, UnorderedQueue};
 pub use reading::{HistoryOptions, KeyOrder};
 pub use sequence::{Bag, List};
@@ -131,6 +134,7 @@ objects! {
         if |_| false => Kind::Model(|reading, batches| versioned_register::read(false, reading, batches));
     Etcd: "etcd", "The keys, revisions and leases of etcd, as its robustness tests record them", ["request"]
         => Kind::Model(etcd::read);
+    Own: "own", "Any object, with a program as its model", [] => Kind::Program;
 }
 
 /// The evidence for a verdict on one key.

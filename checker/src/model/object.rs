@@ -20,6 +20,8 @@ pub(crate) enum Kind {
     MultiRegister,
     Logs,
     TotalQueues,
+    /// By the [program](HistoryOptions::program) of the options.
+    Program,
 }
 
 /// What is known of an object besides its model.
@@ -34,7 +36,7 @@ pub(super) struct Row {
 /// Defines [`Object`](super::Object) from a table.
 macro_rules! objects {
     ($(
-        $object:ident: $name:literal $(| $alias:literal)*, $about:literal, [$($function:literal),+]
+        $object:ident: $name:literal $(| $alias:literal)*, $about:literal, [$($function:literal),*]
         $(if $fits:expr)? => $kind:expr;
     )+) => {
         named! {
@@ -51,7 +53,7 @@ macro_rules! objects {
                 const ROWS: [object::Row; Object::ALL.len()] = [$(object::Row {
                     aliases: &[$($alias),*],
                     about: $about,
-                    functions: &[$($function),+],
+                    functions: &[$($function),*],
                     fits: object::first_of!($($fits,)? |_| true),
                     kind: $kind,
                 }),+];

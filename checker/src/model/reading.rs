@@ -1,8 +1,10 @@
 //! How to interpret a history.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
-use super::Object;
+use super::{Object, Program};
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::linear::{FailedCas, NilRead, RegisterOptions};
@@ -28,6 +30,8 @@ pub struct HistoryOptions {
     pub version_order: Option<String>,
     /// What is guaranteed for each register of a multi-register, in addition to the isolation level.
     pub key_order: Option<KeyOrder>,
+    /// The model of an object of the user's own. With it, `object` is ignored.
+    pub program: Option<Arc<dyn Program>>,
 }
 
 named! {

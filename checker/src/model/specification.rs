@@ -68,6 +68,13 @@ pub trait Model {
     /// Whether the operation never changes the state.
     fn is_read_only(&self, op: &Self::Op) -> bool;
 
+    /// Whether [`is_read_only`](Self::is_read_only) only tells what the steps so far have shown. Searches then do not
+    /// rely on it.
+    #[doc(hidden)]
+    fn learns_reads(&self) -> bool {
+        false
+    }
+
     /// Whether the operation's result depends on the state, so that it may contradict other operations. `true` by
     /// default.
     fn observes(&self, _op: &Self::Op) -> bool {

@@ -28,11 +28,12 @@ pub(super) fn check(part: &dyn Part, budget: Budget) -> Searched {
         (first_equal[*op as usize], call.call, (call.ret != OPEN).then_some(call.ret))
     }));
     let is_first = |op: u32| first_equal[op as usize] == op;
-    let read_only = (0..calls.len() as u32).map(|op| is_first(op) && part.is_read_only(op));
-    let read_only = read_only.collect();
+    let learns_reads = part.learns_reads();
+    let is_read_only = |op: u32| !learns_reads && is_first(op) && part.is_read_only(op);
+    let read_only = (0..calls.len() as u32).map(is_read_only).collect();
     let seen = ops.iter().map(|op| seen[*op as usize].unwrap_or(u32::MAX)).collect();
     let sizes = (0..calls.len() as u32).map(|op| part.elements(op).len() as u32 + 1).collect();
-    let plan = Plan { part, layout, read_only, sizes, seen, in_order };
+    let plan = Plan { part, layout, read_only, learns_reads, sizes, seen, in_order };
     let searched = run(&plan, budget);
     searched.renamed(&ops)
 }
@@ -42,6 +43,8 @@ struct Plan<'a> {
     part: &'a dyn Part,
     layout: Layout<Act>,
     read_only: Vec<bool>,
+    /// Whether read-only operations are among those that may change the state.
+    learns_reads: bool,
     /// One more than the number of elements of each operation.
     sizes: Vec<u32>,
     /// The position by which each operation was observed (see [`Hints`]).
@@ -92,6 +95,18 @@ impl<'a, S: Slots> Object<'a, S> {
             *looks += u64::from(plan.sizes[act as usize]);
             states.step(state, act).ok()
         })
+    }
+
+    /// How far a move is from the goal; the least is tried first. If reads are not known as such, a move that changes
+    /// nothing is probably one, and comes first. Then come the goal, and moves that make it possible.
+    fn detour(&mut self, config: &Config<S>, act: Act, next: u32, goal: Act) -> u32 {
+        match () {
+            () if !self.plan.learns_reads => self.distance(next, config),
+            () if next == config.state => 0,
+            () if act == goal => 1,
+            () if self.step(config.state, goal).is_none() && self.step(next, goal).is_some() => 2,
+            () => 3,
+        }
     }
 
     /// How far a state is from the nearest result that a configuration has yet to explain; 0 if the model cannot tell.
@@ -145,10 +160,12 @@ impl<S: Slots> System<S> for Object<'_, S> {
             if !firsts.iter().any(|first| first.act == act)
                 && !read_only[act as usize]
                 && let Some(next) = self.step(config.state, act)
+                && next != config.state
             {
                 let member = layout.classes[class as usize].members[0];
                 let rank = (false, Reverse(seen[member as usize]), false, Reverse(u32::MAX));
-                moves.push(((Reverse(self.distance(next, config)), rank), Move::Class(class)));
+                let detour = self.detour(config, act, next, goal_act);
+                moves.push(((Reverse(detour), rank), Move::Class(class)));
             }
         }
         // Moves are tried from last to first: those that come closest to a result, the goal, then operations observed earlier, then those that return
@@ -158,7 +175,8 @@ impl<S: Slots> System<S> for Object<'_, S> {
                 let is_goal = first.act == goal_act;
                 let seen = Reverse(seen[self.open.number(first.slot) as usize]);
                 let rank = (is_goal && !in_order, seen, is_goal, Reverse(first.ret));
-                moves.push(((Reverse(self.distance(next, config)), rank), Move::Slot(first.slot)));
+                let detour = self.detour(config, first.act, next, goal_act);
+                moves.push(((Reverse(detour), rank), Move::Slot(first.slot)));
             }
         }
         moves.sort_by_key(|(rank, _)| *rank);

@@ -4,6 +4,7 @@ use super::{Decision, Finding, KeyResult};
 use crate::call::{Call, OPEN};
 use crate::certificate::{CitedCall, KeyCertificate};
 use crate::datum::Datum;
+use crate::gap::Gap;
 use crate::hierarchy::Consistency;
 use crate::staleness::Staleness;
 use crate::transactions::Isolation;
@@ -24,6 +25,10 @@ pub(super) trait Keys: Send + Sync {
 
     fn name(&self, number: usize) -> Datum;
     fn op_count(&self, number: usize) -> usize;
+    /// The gap that the checks so far have revealed.
+    fn gap_of_check(&self) -> Option<Gap> {
+        None
+    }
     /// Whether any operation could reveal a violation.
     fn could_fail(&self) -> bool {
         true

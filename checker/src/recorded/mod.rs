@@ -6,6 +6,7 @@ mod keys;
 mod log;
 mod objects;
 mod prepare;
+mod program;
 mod reading;
 mod registers;
 mod sniff;
@@ -174,6 +175,11 @@ impl LoadedHistory {
         set.map(Gap::from).into_iter().chain(self.gaps.iter().cloned()).collect()
     }
 
+    /// The gap that the checks so far have revealed: that the program which is its model has failed, or tests nothing.
+    pub fn gap_of_check(&self) -> Option<Gap> {
+        self.keys.gap_of_check()
+    }
+
     /// Adds gaps that only the reader knows, such as a truncated file.
     pub fn add_gaps(&mut self, gaps: impl IntoIterator<Item = Gap>) {
         self.gaps = self.gaps().into_iter().chain(gaps).collect();
@@ -186,6 +192,7 @@ impl LoadedHistory {
         if worst == Verdict::Invalid && !self.doubts.is_empty() {
             return Verdict::Unknown;
         }
+        let worst = self.gap_of_check().map_or(worst, |gap| Caveat::from(&gap).leaves(worst));
         self.caveat.as_ref().map_or(worst, |caveat| caveat.leaves(worst))
     }
 

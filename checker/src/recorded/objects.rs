@@ -14,7 +14,7 @@ use crate::value::Value;
 use crate::verdict::{Budget, Verdict};
 use crate::verify::{Rejection, verify_part};
 
-fn finding(
+pub(super) fn finding(
     part: &dyn Part,
     key: Option<&Datum>,
     proof: CallProof,
@@ -125,21 +125,25 @@ impl Keys for ModelHistory {
     }
 
     fn verify(&self, number: usize, certificate: &KeyCertificate) -> Result<(), Rejection> {
-        let part = self.part(number);
-        let calls = part.calls();
-        let op = |call: u32| called_at(&calls, call, |op| op.call);
-        let proof = match &certificate.proof {
-            KeyProof::Valid { order } => CallProof::Linearization(
-                order.iter().map(|call| op(*call)).collect::<Result<_, _>>()?,
-            ),
-            KeyProof::Invalid { operations, until, elements: named, .. } => {
-                let ops = operations.iter().map(|c| op(c.call)).collect::<Result<_, _>>()?;
-                let elements = named.as_ref().map(|named| elements(&*part, named));
-                let (until, minimal) = (*until, false);
-                CallProof::Counterexample(CallCounterexample { ops, elements, until, minimal })
-            }
-            KeyProof::Unknown => return Ok(()),
-        };
-        verify_part(&*part, &proof)
+        verify(&*self.part(number), &certificate.proof)
     }
+}
+
+/// Verifies the proof for one object.
+pub(super) fn verify(part: &dyn Part, proof: &KeyProof) -> Result<(), Rejection> {
+    let calls = part.calls();
+    let op = |call: u32| called_at(&calls, call, |op| op.call);
+    let proof = match proof {
+        KeyProof::Valid { order } => {
+            CallProof::Linearization(order.iter().map(|call| op(*call)).collect::<Result<_, _>>()?)
+        }
+        KeyProof::Invalid { operations, until, elements: named, .. } => {
+            let ops = operations.iter().map(|c| op(c.call)).collect::<Result<_, _>>()?;
+            let elements = named.as_ref().map(|named| elements(part, named));
+            let (until, minimal) = (*until, false);
+            CallProof::Counterexample(CallCounterexample { ops, elements, until, minimal })
+        }
+        KeyProof::Unknown => return Ok(()),
+    };
+    verify_part(part, &proof)
 }

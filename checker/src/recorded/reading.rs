@@ -6,6 +6,7 @@ use super::initial::InitialByKey;
 use super::keys::Keys;
 use super::log::Logs;
 use super::prepare::invoked;
+use super::program::OwnObjects;
 use super::registers::Registers;
 use super::sniff::Sniffer;
 use super::total_queue::TotalQueues;
@@ -130,9 +131,13 @@ impl LoadedHistory {
     }
 
     fn read_in_order(batches: Batches, reading: &HistoryOptions) -> Result<Self, ReadError> {
+        let object = reading.program.as_ref().map(|_| Object::Own).or(reading.object);
+        let reading = &HistoryOptions { object, ..reading.clone() };
         let batches: Batches = &mut |batch| {
             batches(batch)?;
-            whole_events(batch).for_each(vocabulary::for_any_object);
+            if reading.program.is_none() {
+                whole_events(batch).for_each(vocabulary::for_any_object);
+            }
             Ok(())
         };
         let (first, mut completions) = invoked(batches)?;
@@ -263,6 +268,25 @@ impl LoadedHistory {
                     notes: history.notes.clone(),
                 };
                 Ok(Self::new(object, read, Box::new(history)))
+            }
+            Kind::Program => {
+                reading.no_initial()?;
+                let program = reading.program.clone().ok_or_else(|| {
+                    let problem =
+                        "the model of this history is a program, which only runs if you name it";
+                    ReadError::new(0, problem, "--model-command with its command")
+                })?;
+                let objects = OwnObjects::read(program, batches)?;
+                let CallHistory { keys, event_count, .. } = &objects.history;
+                let read = Read {
+                    event_count: *event_count,
+                    op_count: keys.iter().map(|(_, calls)| calls.len()).sum(),
+                    key_count: keys.len(),
+                    // Only the program can tell.
+                    is_tested: true,
+                    notes: objects.notes.clone(),
+                };
+                Ok(Self::new(object, read, Box::new(objects)))
             }
             Kind::TotalQueues => {
                 reading.no_initial()?;

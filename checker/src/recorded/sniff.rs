@@ -27,7 +27,7 @@ impl Sniffer {
     pub(super) fn new(options: &HistoryOptions) -> Self {
         let may_be_set = options.initial.is_none() && options.applies_to(Object::Set).is_ok();
         Self {
-            left: Object::ALL.to_vec(),
+            left: Object::ALL.into_iter().filter(|object| *object != Object::Own).collect(),
             seen: 0,
             are_strings: true,
             has_read: false,
@@ -117,6 +117,6 @@ fn unknown(event: &Event, before: &[Object]) -> ReadError {
         event.line,
         "f",
         format!("unknown function `{}`", brief(&event.f)),
-        format!("a function of a known model: {}", known.join(", ")),
+        format!("a function of a known model: {}; or --model-command", known.join(", ")),
     )
 }

@@ -22,6 +22,7 @@ mod limits;
 mod log;
 mod objects;
 mod oracle;
+mod programs;
 mod proofs;
 mod random;
 mod round_trip;

@@ -115,6 +115,9 @@ pub struct OfWorkload {
     /// The number of conclusive runs with each kind of fault.
     #[serde(default)]
     pub faults: BTreeMap<String, u64>,
+    /// How often its conclusive runs have reached each line of `must_reach`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub reached: BTreeMap<String, u64>,
     pub headline: Headline,
     /// The remaining fields are missing before version 4.
     pub profile: Option<Profile>,
@@ -201,6 +204,7 @@ impl Campaign {
                 .is_empty()
                 .then(|| workload.promise().condition.name().to_owned()),
             faults: reach.by_fault.clone(),
+            reached: reach.reached.clone(),
             headline: self.tally.workload_headline(&self.workloads, index, self.missing.as_deref()),
             profile,
             quorums: reach.quorums,
@@ -309,6 +313,7 @@ impl Night {
             failed,
             guarantee: None,
             faults: BTreeMap::new(),
+            reached: BTreeMap::new(),
             headline: headline.clone(),
             profile: None,
             quorums: None,

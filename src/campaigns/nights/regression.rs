@@ -23,10 +23,11 @@ use serde::{Deserialize, Serialize};
 
 use super::examine::{Effort, Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
-use super::{remove, write_json};
+use super::signature::Signature;
+use super::{Known, remove, write_json};
 use crate::listed;
-use crate::torture::real::{LiveCampaign, Repeats, draw_turn};
-use crate::torture::{CaveatsOfRuns, Row, Search, reproduction, run_trial};
+use crate::torture::real::{Finished, LiveCampaign, Repeats, draw_turn};
+use crate::torture::{CaveatsOfRuns, Row, Search, evidence_of, reproduction, run_trial};
 
 pub use self::read::{Tests, Unreadable};
 
@@ -67,6 +68,8 @@ pub struct RegressionTest {
     shows: Option<Expectation>,
     /// Whether the run that failed is left out, because it does not fit the cluster any more.
     pub lacks_saved_run: bool,
+    /// The other findings that do not fail it.
+    pub known: Known,
     is_quick: bool,
 }
 
@@ -133,6 +136,8 @@ struct Runs {
     passed: u64,
     /// The gap of the last one that tested nothing.
     untested: Option<Gap>,
+    /// Those that only had other, known findings.
+    with_known: u64,
     failure: Option<Observed>,
     caveats: CaveatsOfRuns,
 }
@@ -147,6 +152,20 @@ impl Runs {
             Conclusion::Undecided(_) | Conclusion::Violation => {}
         }
         self.counted.push(assessment);
+    }
+
+    /// Adds a run that only had other, known findings. If a node failed, it ended before the bug had its chance.
+    fn add_known(&mut self, row: &Row) {
+        self.with_known += 1;
+        if row.found.iter().any(|found| found == NODE_FAILURE) {
+            self.untested =
+                Some(Gap::Untested("a known failure of a node ended the run".to_owned()));
+        } else {
+            let mut passed = Assessment::default();
+            passed.add_keys(1, 0);
+            self.passed += 1;
+            self.counted.push(passed);
+        }
     }
 
     fn failing(self, failure: Observed) -> Self {
@@ -171,7 +190,7 @@ impl Runs {
 }
 
 /// Whether one bug may show as either anomaly, depending on which reads follow it.
-fn are_related(one: &str, other: &str) -> bool {
+pub(super) fn are_related(one: &str, other: &str) -> bool {
     use quorate_checker::Anomaly::{Contradiction, LostCas, LostWrite, NewOldInversion, StaleRead};
     let names = [StaleRead, LostWrite, LostCas, NewOldInversion, Contradiction].map(Anomaly::name);
     names.contains(&one) && names.contains(&other)
@@ -255,6 +274,22 @@ impl RegressionTest {
     fn fails(&self, row: &Row) -> bool {
         row.is_failure()
             || self.shows.is_some_and(|it| row.found.iter().any(|found| it.is_shown_by(found)))
+    }
+
+    /// Whether a real run has failed by anything but other findings that are known. The finding of this test fails it,
+    /// though it is usually among the known ones, too.
+    fn is_failed_by(&self, Finished { row, evidence, .. }: &Finished, workload: &Workload) -> bool {
+        let own = self.saved.as_ref().map(|saved| &saved.finding.signature);
+        let is_other_known = |anomaly: &&str| {
+            let name = own.map_or(&workload.name, |own| &own.workload);
+            let found =
+                Signature::new(name, workload, anomaly, evidence_of(evidence, row, anomaly));
+            let mut ids = found.explained_by(false).into_iter().map(|signature| signature.id());
+            own.is_none_or(|own| !own.explains(&found))
+                && ids.any(|id| self.known.has(&id) && !self.known.has_expired(&id))
+        };
+        let failures = row.failures(workload);
+        self.fails(row) && (failures.is_empty() || !failures.iter().all(is_other_known))
     }
 
     /// The first seed of further runs, and their number of operations.
@@ -379,7 +414,9 @@ impl RegressionTest {
                         on_start: &dyn Fn()| {
                 let run = live.run_on(None, (workload, *seed), dir, on_start)?;
                 match &run {
-                    Some(run) if self.fails(&run.row) => has_failed.store(true, Relaxed),
+                    Some(run) if self.is_failed_by(run, workload) => {
+                        has_failed.store(true, Relaxed)
+                    }
                     Some(run) if run.row.inconclusive.is_none() => _ = passed.fetch_add(1, Relaxed),
                     _ => {}
                 }
@@ -399,6 +436,10 @@ impl RegressionTest {
                     done.caveats.add(&run.row);
                 }
                 match run {
+                    Some(run) if self.fails(&run.row) && !self.is_failed_by(&run, &workload) => {
+                        done.add_known(&run.row);
+                        remove(&dir)?;
+                    }
                     Some(run) if self.fails(&run.row) && done.failure.is_none() => {
                         let observed = self
                             .observed(&run.row, Failure { workload, seed, evidence: run.evidence });
@@ -479,6 +520,7 @@ impl Regressions {
         let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
         let mut caveats = test.workload.caveats();
         all.caveats.add_to(&mut caveats);
+        let with_known = all.with_known;
         let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
         let chance =
@@ -510,6 +552,10 @@ impl Regressions {
                         .map(|_| format!(", {VARIED_RUNS} of them with other faults"));
                     let mut text =
                         format!("passed {}{}", counted(done, "run"), varied.unwrap_or_default());
+                    if with_known > 0 {
+                        text +=
+                            &format!(" ({} had other, known findings)", counted(with_known, "run"));
+                    }
                     if test.is_quick {
                         text += &format!(" of a quick test, in which {}", test.confidence(done));
                     }

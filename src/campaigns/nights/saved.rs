@@ -160,13 +160,17 @@ impl Saved {
         Ok(toml_files(dir)?.iter().filter_map(faults).collect())
     }
 
+    /// Its file.
+    pub fn text(&self) -> Result<String> {
+        let finding = toml::to_string(&Tables { finding: Some(&self.finding) })?;
+        let finding = quorate_harness::support::toml_text::visible(&finding);
+        Ok(format!("{BEGIN}\n{}\n{finding}\n{END}\n", self.workload))
+    }
+
     /// Saves it in a folder, named after its identifier.
     pub(super) fn save(&self, dir: &Path) -> Result<()> {
         create_dir(dir)?;
-        let finding = toml::to_string(&Tables { finding: Some(&self.finding) })?;
-        let finding = quorate_harness::support::toml_text::visible(&finding);
-        let text = format!("{BEGIN}\n{}\n{finding}\n{END}\n", self.workload);
-        write(&dir.join(format!("{}.toml", self.id())), &text)
+        write(&dir.join(format!("{}.toml", self.id())), &self.text()?)
     }
 }
 

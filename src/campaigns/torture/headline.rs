@@ -96,7 +96,7 @@ impl Tally {
         }
         let reach = &self.reach[place];
         // A workload that is to show an anomaly has done so by now, and claims nothing about other faults.
-        match reach.untested_fault(name) {
+        match reach.untested_fault(name).or_else(|| reach.unreached(workload)) {
             Some(why) if !workload.expect.is_found() => Headline::inconclusive(why),
             _ => as_expected(pass, &workloads[place..=place], reach.conclusive),
         }

@@ -35,6 +35,8 @@ pub(crate) struct Reach {
     pub(super) overloaded: u64,
     /// Not runs, but the faults that were seen to take effect on real nodes.
     pub(super) injected: u64,
+    /// Not runs, but how often the nodes of conclusive runs have logged each line of `must_reach`.
+    pub(crate) reached: BTreeMap<String, u64>,
     pub(crate) caveats: CaveatsOfRuns,
     /// Inconclusive runs count too, since a long downtime makes a run inconclusive.
     pub(crate) impact: BTreeMap<Metric, Distribution>,
@@ -59,6 +61,9 @@ impl Reach {
             || matches!(assessment.conclusion(), Conclusion::Pass(_) | Conclusion::Violation)
         {
             self.conclusive += 1;
+            for (name, count) in known.iter().flat_map(|known| &known.reached) {
+                *self.reached.entry(name.clone()).or_default() += count;
+            }
             // A simulated trial also has the faults of its search.
             self.with_faults +=
                 u64::from(!faults.is_empty() || has_unrecorded || !workload.is_real());
@@ -112,6 +117,18 @@ impl Reach {
                 "no run of {workload} with the fault `{fault}` was conclusive; with seed {seed}: {why}"
             )
         })
+    }
+
+    /// Which line that a workload must reach no conclusive run has had, as a clause.
+    pub(super) fn unreached(&self, workload: &Workload) -> Option<String> {
+        let is_missed = |name| self.reached.get(name).is_none_or(|count| *count == 0);
+        let missed = workload.must_reach().iter().find(|one| is_missed(one.name))?;
+        Some(format!(
+            "in {} of {}, {}",
+            counted(self.conclusive, "run"),
+            workload.name,
+            missed.missed()
+        ))
     }
 
     /// The kinds of faults that Quorate can inject into the nodes of a workload, and that no conclusive run has had, as a phrase.
@@ -172,6 +189,15 @@ impl Reach {
 }
 
 impl super::Tally {
+    /// How often its runs have reached each line of `must_reach`.
+    pub fn reached(&self) -> BTreeMap<String, u64> {
+        let mut all = BTreeMap::new();
+        for (name, count) in self.reach.iter().flat_map(|runs| &runs.reached) {
+            *all.entry(name.clone()).or_default() += count;
+        }
+        all
+    }
+
     /// The kinds of faults that its runs have had.
     pub fn kinds_of_faults(&self) -> Vec<String> {
         let all = self.reach.iter().flat_map(|runs| runs.by_fault.keys().cloned());

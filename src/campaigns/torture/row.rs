@@ -89,6 +89,9 @@ pub(super) struct Circumstances {
     /// The episodes that it has confirmed.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) episodes: BTreeSet<String>,
+    /// How often its nodes have logged each line of `must_reach`. Rows before version 8 have none.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) reached: BTreeMap<String, u64>,
     /// Only a probe measures them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) quorums: Option<MeasuredQuorums>,

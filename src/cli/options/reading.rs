@@ -1,13 +1,16 @@
 //! Options for reading and interpreting histories.
 
+use std::sync::Arc;
+
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 use quorate_checker::{
-    Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, ReadOptions,
-    Syntax,
+    Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, Program,
+    ReadOptions, Syntax,
 };
 use quorate_commands::history::Reading;
 use quorate_harness::support::escape::shell_word;
+use quorate_run::own_model::ModelCommand;
 
 use crate::cli::names::find_named;
 
@@ -16,6 +19,10 @@ pub(in crate::cli) struct ReadingArgs {
     /// Data model of the history (default: detected by its functions).
     #[arg(long, value_enum)]
     model: Option<Model>,
+    /// A program that is the model of an object of your own. For each line {"state": …, "f": …, "value": …}, it writes
+    /// {"state": …, "result": …}, or a list of such outcomes. The first state is null.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["model", "initial"], value_parser = parse_model_command)]
+    model_command: Option<Arc<dyn Program>>,
     #[command(flatten)]
     file: FileArgs,
     /// Initial value of registers as JSON, or by key as in '{"x": 0, "y": 0}'; for registers with versions
@@ -88,7 +95,12 @@ impl ValueEnum for Model {
     fn to_possible_value(&self) -> Option<PossibleValue> {
         let Self(object) = self;
         let help = format!("{}: {}", object.about(), object.functions().join(", "));
-        Some(PossibleValue::new(object.name()).aliases(object.aliases()).help(help))
+        Some(
+            PossibleValue::new(object.name())
+                .aliases(object.aliases())
+                .help(help)
+                .hide(*object == Object::Own),
+        )
     }
 }
 
@@ -131,6 +143,15 @@ enum NilReadArg {
     Any,
 }
 
+pub(in crate::cli) fn parse_model_command(command: &str) -> Result<Arc<dyn Program>, &'static str> {
+    let is_empty = command.trim().is_empty();
+    if is_empty {
+        Err("expected a command, such as 'python3 model.py'")
+    } else {
+        Ok(ModelCommand::program(command))
+    }
+}
+
 fn parse_initial(text: &str) -> Result<Datum, String> {
     serde_json::from_str(text)
         .map_err(|error| format!("not JSON: {error}; expected a value such as 0 or '\"a\"'"))
@@ -144,6 +165,7 @@ impl ReadingArgs {
     /// Whether any option differs from its default.
     pub(in crate::cli) fn is_any(&self) -> bool {
         self.model.is_some()
+            || self.model_command.is_some()
             || self.file.format.is_some()
             || self.file.fields().next().is_some()
             || self.initial != Datum::Nil
@@ -170,6 +192,7 @@ impl ReadingArgs {
             allow_internal_anomalies: self.allow_internal_anomalies,
             version_order: self.version_order.clone(),
             key_order: self.key_order,
+            program: self.model_command.clone(),
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use quorate_checker::{
-    Assessment, Budget, Caveat, Conclusion, Decision, Engine, Examined, Finding, Gap, Isolation,
+    Anomaly, Assessment, Budget, Caveat, Conclusion, Decision, Engine, Examined, Finding, Gap, Isolation,
     KeyResult, LoadedHistory, Object, Syntax, Until, Verdict,
 };
 use quorate_harness::support::time::Nanos;
@@ -330,6 +330,7 @@ fn check_loaded(args: &Check, path: &Path, loaded: &Loaded, limits: Limits) -> R
         Found {
             keys: one.assessment(),
             anomalies: Vec::new(),
+            said_by_model: None,
             asked: CheckedProperty::consistency(consistency),
             verdict: one.verdict(),
             shown: one.shown(),
@@ -348,9 +349,12 @@ fn check_loaded(args: &Check, path: &Path, loaded: &Loaded, limits: Limits) -> R
 
 /// Combines a result with what was read, for output.
 fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checked {
-    let Found { keys, anomalies, asked, verdict: found, shown, details, mut json } = found;
+    let Found { keys, anomalies, said_by_model, asked, verdict: found, shown, details, mut json } = found;
     let assessment = loaded.assess(keys, asked.property());
-    let headline = asked.headline_naming(&anomalies, &assessment, limits.over());
+    let mut headline = asked.headline_naming(&anomalies, &assessment, limits.over());
+    if let Some(title) = said_by_model.filter(|_| headline.mark == Mark::Violated) {
+        headline.text = format!("Not linearizable{}", title.trim_start_matches(Anomaly::Contradiction.name()));
+    }
     let verdict = assessment.conclusion().verdict();
     let shown = if verdict == found { &shown } else { verdict.name() };
     // A counterexample from a history that was misunderstood would be a false accusation.
@@ -384,6 +388,8 @@ struct Found {
     keys: Assessment,
     /// The anomaly of each invalid key.
     anomalies: Vec<NamedAnomaly>,
+    /// The title of the only counterexample of a model of the user's. It says more than the name of its anomaly.
+    said_by_model: Option<String>,
     asked: CheckedProperty,
     /// The verdict on the recorded operations, regardless of caveats about the recording.
     verdict: Verdict,
@@ -418,7 +424,7 @@ fn on_isolation(
     let (shown, details, json) = on_level(level, &result[0]);
     let (keys, asked) = (Assessment::of_results(result), CheckedProperty::isolation(level));
     let anomalies = named_anomalies(recorded, result);
-    Ok(Some(Found { keys, anomalies, asked, verdict: result[0].verdict(), shown, details, json }))
+    Ok(Some(Found { keys, anomalies, said_by_model: None, asked, verdict: result[0].verdict(), shown, details, json }))
 }
 
 /// The result for each isolation level; empty if the object has no transactions.
@@ -466,7 +472,13 @@ fn all_conditions(
     let anomalies = named_anomalies(recorded, &results);
     let mut facts = keys_facts(&results, &anomalies);
     facts.listing(Rank::Decides, &details);
+    let title = |result: &KeyResult| match &result.finding {
+        Finding::Invalid { explanation, .. } => Some(explanation.title.clone()),
+        _ => None,
+    };
+    let is_one_of_own = recorded.object == Object::Own && anomalies.len() == 1;
     Found {
+        said_by_model: results.iter().find_map(title).filter(|_| is_one_of_own),
         keys: Assessment::of_results(&results),
         asked: CheckedProperty::of(recorded.object),
         verdict,

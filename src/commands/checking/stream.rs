@@ -86,7 +86,8 @@ pub(super) fn check(
 
 /// Refuses the options that need a whole history.
 fn ensure_supported(args: &Check, reading: &HistoryOptions) -> Result<()> {
-    let is_register = reading.object.is_none_or(|object| object == Object::Register);
+    let is_register =
+        reading.program.is_none() && reading.object.is_none_or(|object| object == Object::Register);
     ensure!(is_register, "--stream checks registers; other objects need their whole history");
     ensure!(!args.asks_for_more(), "--stream checks linearizability only");
     ensure!(

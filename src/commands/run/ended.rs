@@ -4,7 +4,7 @@ use std::path::Path;
 
 use quorate_checker::Conclusion;
 use quorate_harness::protocol::Object;
-use quorate_harness::support::escape::shell_path;
+use quorate_harness::support::escape::{shell_path, shell_word};
 use quorate_harness::support::time::show_duration;
 use quorate_harness::support::warnings;
 use quorate_harness::support::wording::sentence;
@@ -153,6 +153,7 @@ impl Ended<'_> {
         let path = dir.path().display();
         let how = match workload.clients.registers.object {
             Object::Register => "--stream".to_owned(),
+            Object::Own(own) => format!("--model-command {}", shell_word(&own.model)),
             other => format!("--model {}", checked_as(other).name()),
         };
         let history = shell_path(dir.file("history.jsonl"));

@@ -173,6 +173,7 @@ fn perform(
         slot: None,
         until_violation: args.until_violation,
         is_impatient: true,
+        is_one_of_many: false,
         record_only: args.record_only,
         bounds: Some(args.bounds(workload)),
         // Only these runs take their length from the cluster, so the user cannot know it.

@@ -4,7 +4,7 @@ mod additions;
 mod quorums;
 mod settings;
 
-pub use additions::{Additions, OwnRule, SharedService, command_of};
+pub use additions::{Additions, MustReach, OwnRule, SharedService, command_of};
 pub use quorums::{QuorumSize, Quorums, Versions};
 pub use settings::{BySetting, Chosen, NamedSettings, in_words, variable_of};
 

@@ -198,6 +198,17 @@ impl ClusterSpec {
         Some(promise.of(&self.settings))
     }
 
+    /// The objects that the user has declared with their models.
+    pub fn own_objects(&self) -> impl Iterator<Item = Object> {
+        let all = self.clients.objects.iter().map(|(object, _)| *object);
+        all.filter(|object| matches!(object, Object::Own(_)))
+    }
+
+    /// Whether one of those has an operation of this name.
+    pub fn has_own_operation(&self, name: &str) -> bool {
+        self.own_objects().flat_map(|object| object.kind().calls).any(|call| call.name == name)
+    }
+
     /// The object of a run that names none.
     pub fn usual_object(&self) -> Option<Object> {
         self.clients

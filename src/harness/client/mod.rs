@@ -15,6 +15,7 @@ pub use transaction::Transaction;
 
 use quorate_checker::{Datum, EventKind};
 
+use crate::object::OwnAction;
 use crate::protocol::{self, ClientReply, Key, NodeId, Value};
 
 /// A client of a system. It contacts only the node named in the request and never falls back to another.
@@ -90,6 +91,8 @@ pub enum Action {
     Lock(LockAction),
     /// Read or change a group of rows, such as the accounts of a bank.
     Call(Procedure),
+    /// An operation of an object that the user has a model of.
+    Modelled(OwnAction),
     /// An operation that a rule of the user defines.
     Own {
         /// Its place among the operations of that rule.
@@ -119,6 +122,7 @@ impl Action {
             Self::Generate => "generate",
             Self::Echo(_) => "echo",
             Self::Own { .. } => "own",
+            Self::Modelled(action) => action.function.name,
             Self::Lock(action) => action.name(),
             Self::Call(procedure) => procedure.name(),
         }
@@ -148,6 +152,7 @@ impl Action {
             | Self::Echo(_)
             | Self::Lock(_)
             | Self::Own { .. } => (true, true),
+            Self::Modelled(action) => (true, !action.function.reads),
             Self::Call(procedure) if procedure.is_read() => (true, false),
             Self::Call(procedure) => (matches!(procedure, Procedure::InsertIfNone(_)), true),
             Self::Transact(Transaction { first, others }) => {
@@ -278,6 +283,7 @@ impl From<Action> for protocol::Request {
             | Action::Generate
             | Action::Echo(_)
             | Action::Call(_)
+            | Action::Modelled(_)
             | Action::Own { .. } => {
                 unreachable!("no protocol has these objects, so workloads with both are rejected")
             }
@@ -330,7 +336,9 @@ pub fn classify<'r>(operation: &Operation, response: &'r Response) -> Classified
     let unanswered = |error| match operation.action {
         Action::Read | Action::Poll(_) | Action::Echo(_) => not_ok(EventKind::Fail, error),
         Action::Call(procedure) if procedure.is_read() => not_ok(EventKind::Fail, error),
+        Action::Modelled(action) if action.function.reads => not_ok(EventKind::Fail, error),
         Action::Write(_)
+        | Action::Modelled(_)
         | Action::Delete
         | Action::Cas { .. }
         | Action::Add(_)

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use rand::RngExt as _;
 
 use crate::client::{ACCESSES_MAX, Action, Operation, Transaction};
-use crate::object::{Draw, Drawn, Values};
+use crate::object::{Draw, Drawn, OwnAction, Values};
 use crate::protocol::{Key, Object};
 use crate::support::rng::Rng;
 
@@ -112,7 +112,7 @@ impl Registers {
         match kind.draw {
             Draw::Transaction => return self.transact(rng),
             Draw::Group => return self.long_fork(rng),
-            Draw::Value(_) | Draw::Action(_) => {}
+            Draw::Value(_) | Draw::Action(_) | Draw::Own(_) => {}
         }
         let (settings, deletes) = (self.settings, self.deletes);
         let register = self.choose(rng);
@@ -120,7 +120,9 @@ impl Registers {
         let draw = rng.random_range(0..read + write + cas + deletes);
         let values = settings.values;
         let may_change = settings.writers == Writers::All || register.key % workers == worker;
-        let action = if draw < read || !may_change {
+        let action = if let Draw::Own(functions) = kind.draw {
+            Action::Modelled(OwnAction::draw(functions, draw < read, &mut register.drawn, rng))
+        } else if draw < read || !may_change {
             kind.read
         } else if draw >= read + write + cas {
             Action::Delete
@@ -131,7 +133,9 @@ impl Registers {
             match kind.draw {
                 Draw::Value(value) => (kind.write)(value(&mut register.drawn, values, rng)),
                 Draw::Action(action) => action(rng),
-                Draw::Transaction | Draw::Group => unreachable!("transactions are drawn above"),
+                Draw::Transaction | Draw::Group | Draw::Own(_) => {
+                    unreachable!("these are drawn above")
+                }
             }
         };
         Operation { key: register.key, action }

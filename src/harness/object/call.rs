@@ -45,6 +45,10 @@ pub enum Returns {
     Token,
     /// An identifier, or an echo.
     Anything,
+    /// Whatever a read of the user's own object returns. Its model judges that.
+    OfOwnRead,
+    /// The same for its other operations.
+    OfOwnChange,
 }
 
 impl Call {
@@ -84,6 +88,9 @@ impl Call {
         object: Object,
         Operation { key, action }: Operation,
     ) -> Vec<(&'static str, Json)> {
+        if let Action::Modelled(action) = action {
+            return [("key", json!(key))].into_iter().chain(action.arguments()).collect();
+        }
         let argument = |name: &str| match (name, action) {
             ("key", _) => json!(key),
             ("txn", Action::Transact(transaction)) => json!(transaction.datum(object, key)),
@@ -103,6 +110,7 @@ fn number_of(action: Action) -> Option<Value> {
         | Action::Delete
         | Action::Dequeue
         | Action::Generate
+        | Action::Modelled(_)
         | Action::Lock(LockAction::Acquire) => None,
         Action::Write(number)
         | Action::Cas { new: number, .. }
@@ -147,6 +155,7 @@ impl Returns {
             }
             Self::Token => "the fencing token, as an integer",
             Self::Anything => "any JSON but null, with integers beyond 64 bits as strings",
+            Self::OfOwnRead | Self::OfOwnChange => "any JSON",
         }
     }
 
@@ -154,7 +163,13 @@ impl Returns {
     pub fn may_be_missing(self) -> bool {
         matches!(
             self,
-            Self::Value | Self::Set | Self::List | Self::Record | Self::Balances | Self::Counters
+            Self::Value
+                | Self::Set
+                | Self::List
+                | Self::Record
+                | Self::Balances
+                | Self::Counters
+                | Self::OfOwnRead
         )
     }
 
@@ -210,6 +225,9 @@ impl Returns {
             (Self::Token, _) => Response::Value(Some(integer(result)?)),
             (Self::Anything, _) if is_rounded(result) => return None,
             (Self::Anything, _) => any(result)?,
+            (Self::OfOwnRead | Self::OfOwnChange, _) => {
+                answer(serde_json::from_value(result.clone()).ok()?)
+            }
         })
     }
 }

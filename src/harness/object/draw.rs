@@ -2,6 +2,7 @@
 
 use rand::RngExt as _;
 
+use super::OwnFunction;
 use crate::client::Action;
 use crate::protocol::Value;
 use crate::support::rng::Rng;
@@ -32,6 +33,8 @@ pub(crate) enum Draw {
     Transaction,
     /// A transaction on a group of registers: the only write of one, or a read of all.
     Group,
+    /// One of these functions, which also has those that read.
+    Own(&'static [OwnFunction]),
 }
 
 /// The values that were drawn for one object.

@@ -6,6 +6,7 @@ mod draw;
 mod locks;
 mod messages;
 mod operation;
+mod own;
 mod registers;
 mod requirement;
 mod rows;
@@ -24,6 +25,7 @@ pub use call::{Call, Returns, register_value};
 pub(crate) use draw::{Draw, SET_SIZE};
 pub use draw::{Drawn, Values};
 pub use operation::{ObjectOp, Span, Spans, keys_of, paired};
+pub use own::{Argument, ONLY_ARGUMENT, OwnAction, OwnFunction, OwnObject};
 
 impl Object {
     /// The table of kinds.
@@ -46,6 +48,7 @@ impl Object {
             Self::AdyaG2 => &rows::ADYA_G2,
             Self::Monotonic => &rows::MONOTONIC,
             Self::CausalReverse => &rows::CAUSAL_REVERSE,
+            Self::Own(own) => &own.kind,
         }
     }
 }
@@ -59,7 +62,7 @@ pub struct ObjectKind {
     /// The action that shows its state.
     pub read: Action,
     /// The action that puts a value into it.
-    pub write: fn(Value) -> Action,
+    pub(crate) write: fn(Value) -> Action,
     /// The result of a read in the history, given the value in the response.
     pub result: fn(Option<Value>) -> Datum,
     /// Its functions as a server outside Quorate gets them.
@@ -185,7 +188,7 @@ impl ObjectKind {
 
     /// Whether the operations are needed to tell what a run tested.
     pub fn has_requirements(&self) -> bool {
-        !self.requirements.is_empty()
+        !self.requirements.is_empty() || self.model == Model::Own
     }
 }
 
@@ -228,6 +231,9 @@ impl Action {
 
     /// The action that puts a value into an object.
     pub fn write_of(object: Object, value: Value) -> Self {
-        (object.kind().write)(value)
+        match object {
+            Object::Own(own) => own.change(value),
+            _ => (object.kind().write)(value),
+        }
     }
 }

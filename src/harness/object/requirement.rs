@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::{Datum, Gap, Outcome};
+use quorate_checker::{Datum, Gap, Object as Model, Outcome};
 
 use super::{ObjectKind, ObjectOp, Spans};
 
@@ -33,7 +33,11 @@ impl ObjectKind {
             Requirement::Nowhere(what, why) => happened(what).then_some(why),
             Requirement::NowhereInStore(what, why) => (!are_built && happened(what)).then_some(why),
         });
-        unmet.map(|why| Gap::Untested((*why).to_owned())).collect()
+        // Any operation of the user's own object may be the flawed one.
+        let own = self.calls.iter().filter(|_| self.model == Model::Own);
+        let untried = own.filter(|call| ok(operations, call.name).next().is_none());
+        let untried = untried.map(|call| Gap::NoSuccess(call.name.to_owned()));
+        unmet.map(|why| Gap::Untested((*why).to_owned())).chain(untried).collect()
     }
 }
 

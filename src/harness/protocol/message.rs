@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::setting::names;
 use super::{Key, Value};
+use crate::object::OwnObject;
 
 /// The id of a client's request, unique in a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -52,8 +53,7 @@ pub enum Request {
 
 names! {
     /// The kind of object that clients operate on.
-    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-    #[serde(rename_all = "kebab-case")]
+    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
     Object => {
         /// Registers: read, write and compare-and-set.
         #[default]
@@ -90,7 +90,9 @@ names! {
         CausalReverse = "causal-reverse",
         /// Groups of registers: write each once, and read all in a transaction.
         LongFork = "long-fork",
-    }
+    } or
+    /// An object that a workload declares, with a program as its model.
+    Own(&'static OwnObject)
 }
 
 /// A node's reply to a client. There is none if no quorum answers.

@@ -183,19 +183,23 @@ macro_rules! settings {
 /// Declares a type with named values.
 #[macro_export]
 macro_rules! names {
-    ($(#[$doc:meta])* $type:ident => { $($(#[$about:meta])* $value:ident = $word:literal,)+ }) => {
+    (
+        $(#[$doc:meta])* $type:ident => { $($(#[$about:meta])* $value:ident = $word:literal,)+ }
+        $(or $(#[$of_other:meta])* $other:ident($named:ty))?
+    ) => {
         $(#[$doc])*
         pub enum $type {
             $($(#[$about])* $value,)+
+            $($(#[$of_other])* $other($named),)?
         }
 
         impl $type {
-            /// All values.
+            /// All values that have a fixed name.
             pub const ALL: [Self; [$(Self::$value),+].len()] = [$(Self::$value),+];
 
             /// The name in workload files, on the command line and in reports.
             pub fn name(self) -> &'static str {
-                match self { $(Self::$value => $word,)+ }
+                match self { $(Self::$value => $word,)+ $(Self::$other(named) => named.name,)? }
             }
         }
     };

@@ -82,6 +82,7 @@ fn show_operation(operation: &Operation) -> String {
         Action::Poll(offset) => format!("poll {offset}{}", key(" from")),
         // No protocol has these, so no script does.
         Action::Transact(_)
+        | Action::Modelled(_)
         | Action::Generate
         | Action::Echo(_)
         | Action::Own { .. }

@@ -186,6 +186,8 @@ impl Requests {
             Object::Set => response.found() == Some(1 << ELEMENT),
             Object::Counter => response.found().is_some_and(|sum| sum > 0 && sum % ELEMENT == 0),
             Object::Queue | Object::Log => response.found() == Some(ELEMENT),
+            // Only its model knows what the change does.
+            Object::Own(_) => is_ok(response),
             _ => is_ok(response) && *response != empty,
         };
         self.repeat(&format!("{of_read} after {of_change}"), read, has_changed).await.map(drop)

@@ -372,7 +372,8 @@ fn meaning(
         (Some("ok"), _) if message.call.is_none() && result.is_none() => Response::Written,
         (Some("ok"), _) => {
             let text = || spec.secrets.mask().text(&response.to_string());
-            match result.or((message.returns() == Returns::Nothing).then_some(&Json::Null)) {
+            let needs_none = matches!(message.returns(), Returns::Nothing | Returns::OfOwnChange);
+            match result.or(needs_none.then_some(&Json::Null)) {
                 Some(result) => (message.response(spec, operation, result))
                     .unwrap_or_else(|| message.wrong_form(&text())),
                 // That is no claim of the store: a serialiser may leave out an empty field.

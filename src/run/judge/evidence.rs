@@ -68,6 +68,9 @@ pub struct Evidence {
     /// Compare-and-sets that were rejected without the value that the register held.
     #[serde(skip_serializing_if = "is_zero")]
     pub unexplained: u64,
+    /// How often nodes have logged each line of `must_reach`, by its name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub reached: BTreeMap<String, u64>,
     /// Why some or all violations could not have been observed; empty unless this makes the headline inconclusive.
     pub vacuous: String,
 }

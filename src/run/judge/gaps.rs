@@ -75,6 +75,15 @@ pub(super) struct Witnesses<'a> {
 }
 
 impl Witnesses<'_> {
+    /// A gap for each line that the nodes had to log, and did not.
+    fn unreached(&self) -> impl Iterator<Item = Gap> {
+        let store = &self.run.evidence;
+        let is_due = !store.is_one_of_many && !self.workload.is_probe();
+        let missed = self.workload.must_reach().iter();
+        let missed = missed.filter(move |one| is_due && store.reached.get(one.name) == Some(&0));
+        missed.map(|one| Gap::Untested(one.missed()))
+    }
+
     /// The gaps in the evidence, the most important first.
     pub(super) fn gaps(&self) -> Vec<Gap> {
         if let Some(why) = &self.run.evidence.failed_step {
@@ -102,6 +111,7 @@ impl Witnesses<'_> {
         }
         let mut gaps = super::gaps_beyond_values(self.workload, self.run);
         gaps.extend(self.of_the_end());
+        gaps.extend(self.unreached());
         if self.workload.is_probe() {
             // Its caveats name the experiments that it had no time for, and refusals are what it asks for. A single
             // experiment has few operations, and says itself whether they were enough.
@@ -153,8 +163,8 @@ impl Witnesses<'_> {
 
     /// The names of the functions that read and write.
     fn functions(&self) -> (&'static str, &'static str) {
-        let kind = self.workload.clients.registers.object.kind();
-        (kind.read.name(), (kind.write)(0).name())
+        let object = self.workload.clients.registers.object;
+        (Action::read_of(object).name(), Action::write_of(object, 0).name())
     }
 
     /// A kind of operation that never succeeded.

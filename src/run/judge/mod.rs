@@ -74,7 +74,8 @@ pub use guarantee::{OUT_OF_BUDGET, in_words};
 pub use headline::{Headline, Mark, NO_FAULTS};
 pub use hierarchy::{Hierarchy, Row};
 pub use history::{CheckedProperty, named_anomalies, untested};
-pub use objects::{checked_as, read_as};
+pub(crate) use objects::try_model;
+pub use objects::{checked_as, judged_as, read_as};
 pub(crate) use quorums::{TOO_FEW_REPLICAS, as_set};
 pub use staleness::{OverallStaleness, OverallTimes};
 pub(crate) use summary::gaps_of_streamed;
@@ -217,7 +218,7 @@ fn judge_in(
     let nodes = nodes::NodeNames::of(workload, &mut run);
     let Prechecked {
         mut evidence,
-        gaps,
+        mut gaps,
         expect,
         symptoms,
         in_data_centres,
@@ -225,7 +226,7 @@ fn judge_in(
         final_reads,
         recovery,
         recorded,
-        end,
+        mut end,
     } = Prechecked::at(workload, run, budget, depth == Depth::Report);
     let promise = workload.promise();
     let mut checked = guarantee::checked(workload, promise.condition);
@@ -233,6 +234,10 @@ fn judge_in(
         Depth::Report => examine(&recorded, budget, until(workload), true, on_key),
         Depth::Headline => summary::examine_quickly(workload, &recorded, budget),
     };
+    if let Some(gap) = recorded.gap_of_check() {
+        end.suspicious.push(gap.clone());
+        gaps.insert(0, gap);
+    }
     let keys = Keys {
         depth,
         object,
@@ -362,6 +367,7 @@ impl Prechecked {
                 (objects::evidence(object, &run, operations), objects::symptoms(object, operations))
             }
         };
+        evidence.reached.clone_from(&run.evidence.reached);
         let has_nodes =
             workload.target.is_program() || object.has_transactions() || object.has_invariant();
         if (object == Object::Register || has_nodes) && workload.script.is_none() {

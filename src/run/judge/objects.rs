@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_checker::{Datum, HistoryOptions, LoadedHistory, Object as Checked, Outcome};
+use quorate_checker::model::first_failure;
+use quorate_checker::{Cancel, Datum, HistoryOptions, LoadedHistory, Object as Checked, Outcome};
 use quorate_harness::client::Action;
 use quorate_harness::object::{ObjectOp, Span, Spans};
 use quorate_harness::protocol::Object;
 use quorate_workload::{Symptom, Symptoms};
 
 use super::evidence::{Evidence, faults};
+use crate::own_model::ModelCommand;
 use crate::runner::Run;
 
 /// The checker model of an object.
@@ -16,15 +18,29 @@ pub fn checked_as(object: Object) -> Checked {
     object.kind().model
 }
 
-/// How to read the history of an object.
+/// How to read the history of an object. This runs no model of the user's, so it is safe for any stored workload.
 pub fn read_as(object: Object) -> HistoryOptions {
     object.kind().reading()
+}
+
+/// The same for the object of a workload that the user has asked to run.
+pub fn judged_as(object: Object) -> HistoryOptions {
+    let program =
+        if let Object::Own(own) = object { Some(ModelCommand::program(&own.model)) } else { None };
+    HistoryOptions { program, ..read_as(object) }
+}
+
+/// Fails if the model of an object cannot answer for each of its operations.
+pub(crate) fn try_model(object: Object, cancel: Cancel) -> anyhow::Result<()> {
+    let Object::Own(own) = object else { return Ok(()) };
+    let failure = first_failure(ModelCommand::program(&own.model), own.samples(), cancel);
+    failure.map_or(Ok(()), |gap| anyhow::bail!("[server.objects.{}]: {gap}", own.name))
 }
 
 /// The history to check.
 pub(super) fn recorded(object: Object, run: &mut Run) -> LoadedHistory {
     let events = std::mem::take(&mut run.events).into_iter().map(Ok);
-    LoadedHistory::read(events, &read_as(object)).expect("recorded histories are valid")
+    LoadedHistory::read(events, &judged_as(object)).expect("recorded histories are valid")
 }
 
 /// What a run tested, without `vacuous`, and when the last successful read, dequeue or poll began.

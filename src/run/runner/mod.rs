@@ -30,6 +30,7 @@ mod operator;
 mod own_operations;
 mod own_rule;
 mod phase;
+mod reached;
 mod real;
 mod repeated_errors;
 mod replicas;

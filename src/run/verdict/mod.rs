@@ -47,7 +47,7 @@ pub struct VerdictFile {
     pub headline: Headline,
     #[serde(flatten)]
     subject: Option<Subject>,
-    object: Option<Object>,
+    object: Option<String>,
     pub verdict: Option<Verdict>,
     pub promise: Option<Guarantee>,
     judgement: Option<Judgement>,
@@ -236,6 +236,11 @@ impl VerdictFile {
         }
     }
 
+    /// Whether a guarantee was violated, or a node has failed.
+    pub fn is_broken(&self) -> bool {
+        self.judgement == Some(Judgement::Broken) || self.verdict.is_none()
+    }
+
     /// The same run, after the failure of a node has ended it. A violation in its history stays visible.
     pub(crate) fn with_node_failure(mut self, headline: Headline, evidence: &str) -> Self {
         let of_history = std::mem::replace(&mut self.headline, headline);
@@ -323,7 +328,7 @@ impl VerdictFile {
             seed: Some(seed),
             headline: result.headline.clone(),
             subject: Some(Subject::of(workload)),
-            object: Some(result.object),
+            object: Some(result.object.name().to_owned()),
             verdict: Some(result.verdict),
             promise: Some(promise),
             judgement: Some(result.judgement),

@@ -1,14 +1,17 @@
-//! The fields `services`, `faults`, `forbidden_logs`, `redelivery` and `rule` of the table `server`.
+//! The fields `services`, `faults`, `forbidden_logs`, `must_reach`, `redelivery` and `rule` of the table `server`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_databases::cluster::own_server::{Additions, OwnRule, SharedService, command_of};
+use quorate_databases::cluster::own_server::{
+    Additions, MustReach, OwnRule, SharedService, command_of,
+};
+use quorate_databases::cluster::spec::ClusterSpec;
 use quorate_databases::interned;
 use quorate_databases::own_server::functions;
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::{FaultKind, OwnEffect};
-use quorate_harness::protocol::{Object, typed};
+use quorate_harness::protocol::{Object, named, typed};
 use quorate_harness::support::time::parse_duration;
 use regex::Regex;
 use serde::Deserialize;
@@ -20,6 +23,8 @@ use crate::resolve::Resolved;
 
 const SERVICE_FORM: &str = "[server.services.NAME] with start = \"COMMAND\" and port = 9000";
 const FAULT_FORM: &str = "[server.faults.NAME] with start = \"COMMAND\" and end = \"COMMAND\"";
+const REACH_FORM: &str =
+    "[server.must_reach] with NAME = \"LINE\", or NAME = { log = \"LINE\", after = \"crash\" }";
 const RULE_FORM: &str =
     "[server.rule] with command = \"python3 rule.py\", and perhaps operations = [\"watch\"]";
 const RULE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -29,15 +34,20 @@ const SERVICES_MAX: usize = 8;
 pub(super) type Commands = BTreeMap<&'static str, String>;
 
 /// Adds the commands of services and faults to `commands`.
-pub(super) fn read(file: &File, commands: &mut Commands) -> Resolved<Additions> {
+pub(super) fn read(
+    file: &File,
+    spec: &ClusterSpec,
+    commands: &mut Commands,
+) -> Resolved<Additions> {
     let mut additions = Additions {
         forbidden_logs: forbidden_logs(file)?,
-        rule: rule(file)?,
+        rule: rule(file, spec)?,
         redelivery: redelivery(file)?,
         ..Additions::default()
     };
     read_faults(file, &mut additions, commands)?;
     read_services(file, &mut additions, commands)?;
+    additions.must_reach = must_reach(file, &additions.faults)?;
     Ok(additions)
 }
 
@@ -165,21 +175,50 @@ fn forbidden_logs(file: &File) -> Resolved<Vec<Regex>> {
     let given = file.get_or("server.forbidden_logs", toml::Value::Array(Vec::new()))?;
     let all: Vec<String> =
         typed(&given).map_err(|_| wrong(file, FIELD, format!("found {given}; expected {FORM}")))?;
-    let pattern = |text: &String| match Regex::new(text) {
+    all.iter()
+        .map(|text| pattern(text, FORM).map_err(|problem| wrong(file, FIELD, problem)))
+        .collect()
+}
+
+fn pattern(text: &str, form: &str) -> Result<Regex, String> {
+    match Regex::new(text) {
         Ok(pattern) if pattern.is_match("") => {
-            Err(format!("\"{text}\" matches an empty line; expected {FORM}"))
+            Err(format!("\"{text}\" matches an empty line; expected {form}"))
         }
         Ok(pattern) => Ok(pattern),
         Err(error) => {
             let error = error.to_string();
             let why = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
             Err(format!(
-                "\"{text}\": {why}; expected {FORM}. For this very text, write '{}'",
+                "\"{text}\": {why}; expected {form}. For this very text, write '{}'",
                 regex::escape(text)
             ))
         }
+    }
+}
+
+fn must_reach(file: &File, own_faults: &[&'static FaultKind]) -> Resolved<Vec<MustReach>> {
+    #[derive(Deserialize)]
+    #[serde(untagged, deny_unknown_fields, expecting = "expected a text, or a table with `log`")]
+    enum Raw {
+        Log(String),
+        Table { log: String, after: Option<String> },
+    }
+    let built_in = FaultKind::KINDS.iter().chain(own_faults).map(|kind| kind.name);
+    let kinds: Vec<&str> = built_in.collect();
+    let read = |(name, raw)| {
+        let (log, after) = match raw {
+            Raw::Log(log) => (log, None),
+            Raw::Table { log, after } => (log, after),
+        };
+        let wrong = |problem| wrong(file, "must_reach", format!("`{name}`: {problem}"));
+        let after =
+            after.map(|kind| if kind == "kill" { FaultKind::CRASH.name.into() } else { kind });
+        let after =
+            after.map(|kind| named(&kind, &kinds, |name| name)).transpose().map_err(wrong)?;
+        Ok(MustReach { name, log: pattern(&log, "a regular expression").map_err(wrong)?, after })
     };
-    all.iter().map(|text| pattern(text).map_err(|problem| wrong(file, FIELD, problem))).collect()
+    tables(file, "must_reach", REACH_FORM)?.into_iter().map(read).collect()
 }
 
 fn redelivery(file: &File) -> Resolved<Option<Duration>> {
@@ -189,7 +228,7 @@ fn redelivery(file: &File) -> Resolved<Option<Duration>> {
     Ok(Some(Duration::from_nanos(time)))
 }
 
-fn rule(file: &File) -> Resolved<Option<OwnRule>> {
+fn rule(file: &File, spec: &ClusterSpec) -> Resolved<Option<OwnRule>> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
     struct Raw {
@@ -225,9 +264,10 @@ fn rule(file: &File) -> Resolved<Option<OwnRule>> {
         };
         if functions::all_names().any(|known| known == *name)
             || Object::ALL.iter().any(is_of_object)
+            || spec.has_own_operation(name)
         {
             return Err(wrong(format!(
-                "`{name}` is an operation of Quorate's own objects; expected another name, such as `own_{name}`"
+                "`{name}` is an operation of an object; expected another name, such as `own_{name}`"
             )));
         }
         if name.is_empty()
@@ -240,7 +280,8 @@ fn rule(file: &File) -> Resolved<Option<OwnRule>> {
     }
     let timeout = timeout.map_or(RULE_TIMEOUT, Duration::from_nanos);
     let is_named = |one: &Object| object.as_ref().is_none_or(|name| name == one.name());
-    let objects: Vec<Object> = Object::ALL.into_iter().filter(is_named).collect();
+    let objects: Vec<Object> =
+        Object::ALL.into_iter().chain(spec.own_objects()).filter(is_named).collect();
     if objects.is_empty() {
         let name = object.unwrap_or_default();
         return Err(wrong(format!(

@@ -100,7 +100,7 @@ fn offered_calls(raw: &Raw, spec: &ClusterSpec) -> Vec<&'static Call> {
         all.extend(Object::Register.kind().calls);
     }
     for (object, change, _) in functions::OBJECTS {
-        if raw.templates.contains_key(change) {
+        if raw.templates.contains_key(change) && !spec.has_own_operation(change) {
             all.extend(if object == Object::List {
                 Call::OF_SINGLE_LIST
             } else {
@@ -156,6 +156,16 @@ fn templates(
     if let Some(name) = raw.templates.keys().find(|name| !used.contains(&name.as_str())) {
         return Err(unused(name, &used));
     }
+    let of_own: Vec<&str> =
+        spec.own_objects().flat_map(|object| object.kind().calls).map(|call| call.name).collect();
+    let is_taken = |name: &&&str| {
+        OTHERS.contains(name) || wanted.iter().filter(|(other, _)| other == *name).count() > 1
+    };
+    if let Some(name) = of_own.iter().find(is_taken) {
+        return Err(format!(
+            "`{name}` would have two meanings; expected another name for that operation"
+        ));
+    }
     let mut all = BTreeMap::new();
     for (name, arguments) in wanted {
         let variables: Vec<String> =
@@ -179,7 +189,8 @@ fn templates(
                 functions::DELETE,
                 functions::FENCED_WRITE,
             ]
-            .contains(&name) =>
+            .contains(&name)
+                && !of_own.contains(&name) =>
             {
                 continue;
             }

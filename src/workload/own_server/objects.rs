@@ -8,6 +8,7 @@ use quorate_harness::program::Interface;
 use quorate_harness::protocol::promise::Condition;
 use quorate_harness::protocol::{Object, named};
 
+use super::own_object;
 use super::settings::by_setting;
 use crate::file::{File, Place};
 use crate::objects::usual_name;
@@ -26,6 +27,9 @@ fn promises(object: Object) -> Vec<Condition> {
         }
         _ => [object.kind().strongest].into_iter().chain(levels).collect(),
     };
+    if matches!(object, Object::Own(_)) {
+        return all;
+    }
     all.dedup();
     all.push(Condition::WrittenValues);
     all
@@ -58,8 +62,23 @@ pub(crate) fn read(
         return Err(file.error(&field, format!("found {given}; expected {form}")));
     };
     for (name, given) in all {
-        let object = named(usual_name(name), &Object::ALL, Object::name)
-            .map_err(|problem| file.error(&field, problem))?;
+        let known = named(usual_name(name), &Object::ALL, Object::name);
+        if own_object::is_declared(given) {
+            let wrong = |problem: String| file.error(&field, format!("`{name}`: {problem}"));
+            if known.is_ok() {
+                let problem = format!(
+                    "Quorate has an object of that name; expected another, such as `my-{name}`"
+                );
+                return Err(wrong(problem));
+            }
+            let object =
+                own_object::read(name, given).map_err(|mistake| wrong(mistake.to_string()))?;
+            spec.clients.objects.push((object, BySetting::Fixed(Condition::Linearizable)));
+            continue;
+        }
+        let object = known.map_err(|problem| {
+            file.error(&field, format!("{problem}. An object of your own has {}", own_object::FORM))
+        })?;
         if spec.stated(object).is_some() {
             return Err(file.error(
                 &field,
@@ -85,9 +104,10 @@ pub(crate) fn read(
     spec.clients.lacks_registers =
         !all.is_empty() && !has_registers && of_registers.is_none() && !has_template;
 
+    let all: Vec<Object> = Object::ALL.into_iter().chain(spec.own_objects()).collect();
     let chosen = file
         .get::<String>("clients.object")?
-        .and_then(|field| named(usual_name(&field.value), &Object::ALL, Object::name).ok());
+        .and_then(|field| named(usual_name(&field.value), &all, Object::name).ok());
     let object = chosen.or(spec.usual_object()).unwrap_or_default();
     let follows_registers = matches!(object, Object::Register | Object::FencedMutex)
         || functions::change_of(object).is_some();
@@ -120,10 +140,9 @@ pub(crate) fn written(spec: &ClusterSpec) -> Option<toml::Value> {
             }
         }
     }
-    let all = spec
-        .clients
-        .objects
-        .iter()
-        .map(|(object, promise)| (object.name().to_owned(), value(promise)));
+    let all = spec.clients.objects.iter().map(|(object, promise)| match object {
+        Object::Own(own) => (own.name.to_owned(), own.declared.clone().into()),
+        _ => (object.name().to_owned(), value(promise)),
+    });
     (!spec.clients.objects.is_empty()).then(|| toml::Value::Table(all.collect()))
 }

@@ -17,7 +17,7 @@ from common import Json, Request, Response, encode, serve
 from objects import SPARED, RejectedError, Store
 
 FLAW = os.environ["MATRIX_FLAW"]
-READS = {"read", "read_set", "read_counter", "read_rows", "read_balances", "read_counters", "poll", "echo"}
+READS = {"read", "read_set", "read_counter", "read_rows", "read_balances", "read_counters", "poll", "echo", "peek"}
 REDELIVERY_SECONDS = 0.3
 # Only a store that is going to be killed keeps its data in a file.
 FILE = Path(os.environ["QUORATE_DIR"], "state") if os.environ.get("MATRIX_PERSISTS") else None

@@ -116,6 +116,13 @@ class Store:
                 return f"id-{self.count - self.slips()}"
             case "echo":
                 return fields["value"] + self.slips()
+            case "push":
+                self.lists[key].append(fields["value"])
+                return len(self.lists[key])
+            case "pop":
+                return self.lists[key].pop() if self.lists[key] else None
+            case "peek":
+                return self.lists[key][-2:]
             case "rank":
                 self.scores[key].append(fields["value"] * 7919 % 1000)
                 return self.scores[key][-1]

@@ -1,4 +1,4 @@
-//! The changes in what a workload guarantees, and in the faults that it tests. Chance plays no part in them.
+//! The changes in what a workload guarantees, in the faults that it tests, and in the lines that it reaches.
 
 use std::collections::BTreeSet;
 
@@ -197,7 +197,27 @@ pub(super) fn changes(history: &History<'_>) -> Vec<Change> {
             _ => format!("the fault {kind} is now tested"),
         },
     });
-    replay(&of_settings.into_iter().chain(of_faults).collect::<Vec<_>>(), history)
+    let mut line_levels = Vec::new();
+    for name in tonight.reached.keys() {
+        line_levels.push(move |Visit { night, workload }: Visit<'_>| {
+            // A night that was cut short may only have lacked the time.
+            let count = workload
+                .reached
+                .get(name)
+                .filter(|count| **count > 0 || night.missing.is_none())?;
+            Some(Level::number((*count > 0).into(), name))
+        });
+    }
+    let of_lines = line_levels.iter().map(|level| Scale {
+        kind: "unreached",
+        level,
+        detail: text,
+        tell: &|direction, name, _| match direction {
+            Direction::Worse => format!("{name} is no longer reached"),
+            _ => format!("{name} is now reached"),
+        },
+    });
+    replay(&of_settings.into_iter().chain(of_faults).chain(of_lines).collect::<Vec<_>>(), history)
 }
 
 /// A fall below the level that nights are held to.

@@ -22,12 +22,13 @@ use super::{Known, Night, OfWorkload, Profile, Status};
 use crate::torture::Metric;
 
 /// The second parts of the identifiers of changes.
-const KINDS: [&str; 8] = [
+const KINDS: [&str; 9] = [
     "weaker-guarantee",
     "not-durable",
     "less-available",
     "smaller-quorums",
     "untested",
+    "unreached",
     "more-downtime",
     "more-stale-reads",
     "more-lost-writes",

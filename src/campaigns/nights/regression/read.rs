@@ -13,7 +13,7 @@ use quorate_workload::{Aspect, Caveats, Expectation, File, Workload};
 
 use super::{Regression, RegressionTest, Regressions};
 use crate::nights::saved::{Record, Saved, without_bug};
-use crate::nights::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
+use crate::nights::{FINDINGS, Known, has_nights, or_damage, toml_files, with_way_out};
 
 /// What a user can do about a damaged test, besides restoring it.
 const WAY_OUT: &str = "delete it to stop testing it";
@@ -173,6 +173,7 @@ impl RegressionTest {
             saved,
             exact,
             lacks_saved_run,
+            known: Known::default(),
             is_quick: false,
             // An experiment brings about its flaw on purpose, so other faults would say little about its fix.
             varied: (saved_is_finding && !workload.is_experiment())

@@ -258,6 +258,9 @@ fn absorb(row: &mut Row, other: &Row) {
         return;
     };
     own.faults.extend(other.faults.iter().cloned());
+    for (name, count) in &other.reached {
+        *own.reached.entry(name.clone()).or_default() += count;
+    }
     for (kind, count) in &other.injected {
         *own.injected.entry(kind.clone()).or_default() += count;
     }

@@ -140,7 +140,7 @@ impl LiveCampaign {
             info: RunInfo::begin(world, seed),
             paths: RunPaths { cancel, ..RunPaths::new(self.program.clone(), path.to_owned()) },
             // A run usually goes on after a violation, or a bug that shows early would hide all others.
-            options: Options { slot, ..Options::default() },
+            options: Options { slot, is_one_of_many: true, ..Options::default() },
         };
         let mut feedback = Feedback {
             workload,
@@ -217,6 +217,7 @@ fn finished(
     let known = row.circumstances.get_or_insert_default();
     (known.caveats, known.injected) = (Some(verdict.caveats), injected);
     known.quorums = checked.evidence.quorums;
+    known.reached.clone_from(&checked.evidence.reached);
     if workload.is_probe() {
         // Its time may have ended before some faults. The power fails before any node is killed.
         known.faults.retain(|kind| {

@@ -8,7 +8,7 @@ use std::{fmt, fs, thread};
 
 use anyhow::{Context as _, Result};
 use quorate_harness::nemesis::{FaultKind, FaultSchedule, remove_fault, sequences};
-use quorate_harness::support::time::SECOND;
+use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::support::wording::counted;
 use quorate_run::judge::NODE_FAILURE;
 use quorate_run::store::{replace, workload_file};
@@ -22,13 +22,15 @@ use crate::torture::{CampaignStore, Group};
 
 /// Real runs are not deterministic, so a smaller workload has this many runs to show the finding.
 const ATTEMPTS: u64 = 2;
+/// A shorter run rarely has the time to recover from its faults, and would be inconclusive once the bug is fixed.
+const RUN_MIN: Nanos = 5 * SECOND;
 const REPEATS: &str = "repeats.json";
 
 /// How often a workload has shown a finding again. The run for which it was chosen does not count.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Repeats {
-    pub(crate) failures: u64,
-    pub(crate) runs: u64,
+    pub failures: u64,
+    pub runs: u64,
 }
 
 impl fmt::Display for Repeats {
@@ -196,6 +198,40 @@ impl LiveCampaign {
     }
 }
 
+/// A workload with the faults that its failed run in `dir` really had: those around the failure in a short run and in a
+/// whole one, and then all of them.
+pub(crate) fn recordings(dir: &Path, workload: &Workload) -> Vec<Workload> {
+    let mut all = Vec::new();
+    for recorded in
+        [SUSPECTS, SCHEDULE].iter().filter_map(|name| read_workload(&dir.join(name)).ok())
+    {
+        // The file has no secrets.
+        let whole = Workload { nemesis: recorded.nemesis, ..workload.without_must_reach() };
+        let once: Nanos = whole.nemesis.iter().map(|fault| fault.interval + fault.duration).sum();
+        let enough = (3 * once).next_multiple_of(SECOND) + RUN_MIN;
+        if 2 * enough <= whole.clients.time_limit {
+            let mut short = whole.clone();
+            short.clients.time_limit = enough;
+            all.push(short);
+        }
+        all.push(whole);
+    }
+    all
+}
+
+/// A workload with turns in half the time, and any workload with faults half as long.
+pub(crate) fn shorter(workload: &Workload) -> Vec<Workload> {
+    let (mut all, mut sooner, mut briefer) = (Vec::new(), workload.clone(), workload.clone());
+    sooner.clients.time_limit = (workload.clients.time_limit / 2).next_multiple_of(SECOND);
+    let has_turns = workload.nemesis.iter().any(|fault| fault.directions.wait_for.is_some());
+    all.extend((has_turns && sooner.clients.time_limit >= RUN_MIN).then_some(sooner));
+    for fault in briefer.nemesis.iter_mut().filter(|fault| fault.duration >= SECOND) {
+        fault.duration = (fault.duration / 2).next_multiple_of(MILLISECOND);
+    }
+    all.extend((briefer.nemesis != workload.nemesis).then_some(briefer));
+    all
+}
+
 /// The schedule with each half of its turns. Those with the same kinds of faults stay together, as long as there are others.
 fn halves(faults: &[FaultSchedule]) -> Vec<Vec<FaultSchedule>> {
     let (turns, beside): (Vec<_>, Vec<_>) =
@@ -223,7 +259,7 @@ fn halves(faults: &[FaultSchedule]) -> Vec<Vec<FaultSchedule>> {
 }
 
 /// The workload with half of its turns, without each of its faults, without each of their targets, and half as long.
-fn smaller(workload: &Workload) -> Vec<Workload> {
+pub(crate) fn smaller(workload: &Workload) -> Vec<Workload> {
     if workload.runbook().is_some() {
         // Without its repair, a runbook would fail for a reason of its own.
         let keeps_guarantee =

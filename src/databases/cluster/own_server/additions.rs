@@ -1,4 +1,4 @@
-//! What a team adds to the usual test of its server: shared services, faults, forbidden lines and a rule.
+//! What a team adds to the usual test of its server: shared services, faults, lines to forbid or reach, and a rule.
 
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ pub struct Additions {
     /// The user's own faults, and then those of the services.
     pub faults: Vec<&'static FaultKind>,
     pub forbidden_logs: Vec<Regex>,
+    pub must_reach: Vec<MustReach>,
     pub rule: Option<OwnRule>,
     /// How long a queue takes to deliver an element again whose delivery has failed.
     pub redelivery: Option<Duration>,
@@ -26,6 +27,33 @@ pub struct SharedService {
     /// Also its host name.
     pub name: &'static str,
     pub port: u16,
+}
+
+/// A line that shows that a test has reached some code, such as that of snapshots.
+#[derive(Debug, Clone)]
+pub struct MustReach {
+    pub name: &'static str,
+    pub log: Regex,
+    /// The kind of fault that must have begun before the line.
+    pub after: Option<&'static str>,
+}
+
+impl MustReach {
+    pub fn is_in(&self, line: &str) -> bool {
+        matches(&self.log, line)
+    }
+
+    /// That it was not reached, as a clause.
+    pub fn missed(&self) -> String {
+        let after = self.after.map_or_default(|kind| format!(" after a fault of kind {kind}"));
+        format!("{} was never reached: no node logged `{}`{after}", self.name, self.log)
+    }
+}
+
+/// A text such as `assert(n > 0)` is rarely meant as a regular expression, so a line that contains a pattern as it stands
+/// matches, too.
+fn matches(pattern: &Regex, line: &str) -> bool {
+    line.contains(pattern.as_str()) || pattern.is_match(line)
 }
 
 /// A command that judges the history of a run.
@@ -51,12 +79,11 @@ impl Additions {
         !self.forbidden_logs.is_empty()
     }
 
-    /// The place and the text of each pattern that a line of a log matches. A text such as `assert(n > 0)` is rarely meant
-    /// as a regular expression, so a line that contains a pattern as it stands matches, too.
+    /// The place and the text of each pattern that a line of a log matches.
     pub fn forbidding<'a>(&'a self, line: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
         let patterns = self.forbidden_logs.iter().enumerate();
         patterns
-            .filter(move |(_, pattern)| line.contains(pattern.as_str()) || pattern.is_match(line))
+            .filter(move |(_, pattern)| matches(pattern, line))
             .map(|(place, pattern)| (place, pattern.as_str()))
     }
 }

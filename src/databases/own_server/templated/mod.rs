@@ -231,6 +231,8 @@ impl Values<'_> {
     ) -> Option<()> {
         let setting = || self.settings.iter().find(|(known, _)| *known == name);
         match (argument_of(self.message, name), name) {
+            // Only a choice of the user's own operation is a string, and it needs no escape.
+            (Some(Json::String(word)), _) => text.write_str(word),
             (Some(value), _) => text.write_str(&argument(value)),
             (None, "PROCESS") => write!(text, "{}", self.process),
             (None, "CONTEXT") => text.write_str(&context()),
@@ -248,9 +250,9 @@ impl Values<'_> {
 
 /// The argument of an operation that a template names in capitals.
 fn argument_of<'m>(message: &'m Message, variable: &str) -> Option<&'m Json> {
-    const NAMES: [&str; 10] =
-        ["KEY", "VALUE", "EXPECTED", "TXN", "FROM", "TO", "AMOUNT", "OFFSET", "TOKEN", "ROW"];
-    let mut all = message.arguments.iter().filter(|_| NAMES.contains(&variable));
+    // A header may have a variable of the environment whose name differs only in case.
+    let is_capital = !variable.contains(char::is_lowercase);
+    let mut all = message.arguments.iter().filter(|_| is_capital);
     all.find(|(name, _)| name.eq_ignore_ascii_case(variable)).map(|(_, value)| value)
 }
 
@@ -297,6 +299,11 @@ pub fn meaning(
             unknown(&text)
         }
         _ if message.call.is_none() => read(&whole(body)),
+        // A change need not have a result.
+        _ if message.returns() == Returns::OfOwnChange => {
+            let all = || (!body.trim().is_empty()).then(|| whole(body));
+            read(&api.value.as_ref().map_or_else(all, at).unwrap_or_default())
+        }
         // Two empty bodies would be the same identifier.
         _ if message.returns() == Returns::Anything && body.trim().is_empty() => malformed(&text),
         _ if message.returns() != Returns::Nothing => {

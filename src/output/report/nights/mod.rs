@@ -123,6 +123,7 @@ fn tested(workload: &OfWorkload) -> impl Iterator<Item = (&'static str, String)>
             workload.measured_quorums().map_or_default(|quorums| format!("{quorums}, as measured")),
         ),
         ("faults", faults.collect::<Vec<_>>().join(", ")),
+        ("reached", super::run::evidence::times_reached(&workload.reached)),
         ("per run", impact(workload)),
     ];
     all.into_iter().filter(|(_, text)| !text.is_empty())

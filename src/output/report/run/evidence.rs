@@ -1,5 +1,7 @@
 //! What a run has tested, and why its operations failed.
 
+use std::collections::BTreeMap;
+
 use quorate_campaigns::torture::grouped;
 use quorate_harness::client::Action;
 use quorate_harness::program::Interface;
@@ -9,6 +11,7 @@ use quorate_harness::support::wording::{counted, plural};
 use quorate_run::answer::{FAILURES, Facts, Rank};
 use quorate_run::judge::{Evidence, FaultEvidence, Judged, Mark};
 use quorate_run::runner::FinalReads;
+use quorate_run::support::fit::fit;
 use quorate_run::verdict::error_counts;
 
 use super::{RunReport, noun};
@@ -26,6 +29,15 @@ pub(super) fn operations(evidence: &Evidence, object: Object) -> String {
     let (name, keys) =
         (plural(all, "operation", "operations"), counted(evidence.keys, noun(object)));
     format!("{} {name} on {keys}, and {share} succeeded", grouped(all))
+}
+
+/// Such as "snapshot 12 times, restore never".
+pub(in crate::report) fn times_reached(reached: &BTreeMap<String, u64>) -> String {
+    let one = |(name, count): (&String, &u64)| match count {
+        0 => format!("{} never", fit(name)),
+        _ => format!("{} {}", fit(name), counted(*count, "time")),
+    };
+    reached.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
 impl RunReport<'_> {
@@ -52,6 +64,7 @@ impl RunReport<'_> {
         });
         let seen: Vec<String> = contended(*object, evidence).into_iter().chain(at_end).collect();
         facts.entry(rank, "tested", &seen.join(" "));
+        facts.entry(rank, "reached", &times_reached(&evidence.reached));
         self.in_detail(facts);
     }
 

@@ -1,6 +1,6 @@
 //! The answer of a run.
 
-mod evidence;
+pub(super) mod evidence;
 mod servers;
 mod stored;
 

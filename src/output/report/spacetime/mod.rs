@@ -65,6 +65,7 @@ fn told(asked: &OperationSpan) -> String {
         | Action::Generate
         | Action::Echo(_)
         | Action::Own { .. }
+        | Action::Modelled(_)
         | Action::Lock(_)
         | Action::Call(_) => asked.operation.action.name().to_owned(),
     };

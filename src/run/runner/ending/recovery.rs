@@ -62,6 +62,10 @@ impl Phase for Recovering {
             self.attempts += 1;
             *value += self.attempts;
         }
+        if let Action::Modelled(action) = &mut operation.action {
+            self.attempts += 1;
+            action.unique += self.attempts as u32;
+        }
         if let Action::Transact(Transaction { first: Some(_), .. }) = operation.action {
             self.attempts += 1;
             operation.action = Action::Transact(Transaction::write(self.least + self.attempts));
