@@ -190,6 +190,7 @@ fn of_one(args: &ReportArgs, source: &Path, path: &OutputFile, beside: &Path) ->
             source,
             &args.reading.plain().for_history(source),
             &args.reading.format(),
+            &args.reading.as_options(),
             args.budget(),
         )?
     } else if failure_page::is_failure(source) {

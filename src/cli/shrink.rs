@@ -98,7 +98,9 @@ impl ShrinkArgs {
             let mut workload = load(&dir.file("workload.toml"))?.resolve_to_run()?;
             let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
             // The findings of real nodes are named after their workload.
-            workload.name = name.filter(|_| !workload.is_real()).unwrap_or(workload.name);
+            let stored = VerdictFile::read(&dir.file("verdict.json")).ok();
+            let name = if workload.is_real() { stored.map(|stored| stored.workload) } else { name };
+            workload.name = name.unwrap_or(workload.name);
             if self.seed.is_some() {
                 bail!(
                     "--seed conflicts with a run directory, which has its own seed; expected one of the two"

@@ -7,19 +7,16 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_checker::{
-    Assessment, Budget, Certificate, CertifiedReading, Datum, FailedCas, LoadedHistory, NilRead,
-    Object, Program, Property, Verdict,
-};
+use quorate_checker::{Assessment, Budget, Certificate, LoadedHistory, Object, Property, Verdict};
 use quorate_commands::history::source::{self, load};
-use quorate_harness::support::escape::shell_word;
 use quorate_run::answer::{Answer, Facts, Rank};
 use quorate_run::judge::{KeyCounts, Mark, of_certificate};
+use quorate_run::own_model::ModelCommand;
 use serde_json::json;
 
 use super::Exit;
 use super::output::{CiArgs, OutputArgs, completed};
-use crate::cli::options::reading::{FileArgs, parse_model_command};
+use crate::cli::options::reading::{FileArgs, as_options, parse_model_command};
 
 const EXAMPLES: &str = "Examples:
   quorate verify store/20261123T201500-atomic-n3-r2-w2-42
@@ -40,7 +37,7 @@ pub(super) struct VerifyArgs {
     certificate: Option<PathBuf>,
     /// The program that is the model, as for `quorate check`. A certificate never names one.
     #[arg(long, value_name = "COMMAND", value_parser = parse_model_command)]
-    model_command: Option<Arc<dyn Program>>,
+    model_command: Option<Arc<ModelCommand>>,
     #[command(flatten)]
     file: FileArgs,
     #[command(flatten)]
@@ -72,30 +69,6 @@ impl VerifyArgs {
     }
 }
 
-/// The options that the proof relies on. Its author chose them, and they may decide the verdict.
-fn options(reading: &CertifiedReading, file: &FileArgs) -> String {
-    let CertifiedReading {
-        model,
-        initial,
-        failed_cas,
-        nil_read,
-        allow_internal_anomalies,
-        version_order,
-        key_order,
-    } = reading;
-    let options = [
-        (![Object::Register, Object::Own].contains(model)).then(|| format!("--model {model}")),
-        (*initial != Datum::Nil)
-            .then(|| format!("--initial {}", shell_word(json!(initial).to_string()))),
-        (*failed_cas == FailedCas::Mismatch).then(|| "--failed-cas mismatch".to_owned()),
-        (*nil_read == NilRead::Any).then(|| "--nil-read any".to_owned()),
-        allow_internal_anomalies.then(|| "--allow-internal-anomalies".to_owned()),
-        version_order.as_ref().map(|field| format!("--version-order {field}")),
-        key_order.map(|order| format!("--key-order {order}")),
-    ];
-    options.into_iter().flatten().chain(file.fields()).collect::<Vec<_>>().join(" ")
-}
-
 /// Earlier releases counted positions by lines, even where times go back. Such a certificate stands if the times lead
 /// to its verdict, too.
 fn verified_by_lines(
@@ -122,7 +95,7 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let certificate =
         Certificate::read(BufReader::new(file)).with_context(|| path.display().to_string())?;
     let mut reading = certificate.reading.to_reading();
-    reading.program.clone_from(&args.model_command);
+    reading.program = args.model_command.clone().map(|command| command as _);
     let model = certificate.reading.model;
     ensure!(
         model == Object::Own || reading.program.is_none(),
@@ -152,7 +125,8 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
         })
     };
     let mut facts = Facts::default();
-    facts.entry(Rank::Weakens, "read with", &options(&certificate.reading, &args.file));
+    // The author of the proof chose them, and they may decide the verdict.
+    facts.entry(Rank::Weakens, "read with", &as_options(&reading, &args.file).join(" "));
     facts.append(loaded.run.facts());
     let answer = completed(Answer::new(headline.clone(), facts), &|_| None);
     Ok(args.ci.show(args.output, ("verify", "certificate"), &answer, &json)?)

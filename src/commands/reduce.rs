@@ -5,7 +5,7 @@ use std::slice;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
-use quorate_campaigns::nights::{Reduced, Reduction, Saved, Sought};
+use quorate_campaigns::nights::{Reduced, Reduction, Sought};
 use quorate_campaigns::torture::real::LiveCampaign;
 use quorate_harness::support::escape::file_name;
 use quorate_harness::support::rng::Seed;
@@ -35,8 +35,8 @@ pub struct Reduce<'r> {
     pub is_quiet: bool,
 }
 
-/// The number of runs, and the smallest workload that was seen to fail with the file that has it.
-pub type Outcome = (u64, Option<(Workload, Saved, PathBuf)>);
+/// The result of the search, and the file that has the smallest workload that was seen to fail.
+pub type Outcome = (Reduced, Option<PathBuf>);
 
 /// The faults of a workload and its length, such as "2 faults for 10s".
 pub fn sized(workload: &Workload) -> String {
@@ -52,7 +52,7 @@ pub fn reduce(args: Reduce<'_>) -> Result<Outcome> {
     let scratch = scratch.context("cannot create a directory for the runs")?;
     let (deadline, limit) = (Instant::now() + time, Interrupt::listen()?.limit(Some(time)));
     let mut progress = Progress::begin("shrinking", None, is_quiet);
-    let Reduced { runs, found } = Reduction {
+    let reduced = Reduction {
         live: &LiveCampaign { cancel: limit.cancel(), ..live },
         workload: &workload,
         seed,
@@ -67,11 +67,11 @@ pub fn reduce(args: Reduce<'_>) -> Result<Outcome> {
     }
     .run()?;
     limit.end();
-    let Some((smallest, saved)) = found else { return Ok((runs, None)) };
+    let Some((_, saved)) = &reduced.found else { return Ok((reduced, None)) };
     let name = format!("{}-shrunk.toml", file_name(&workload.name));
     let file = save.cloned();
     let file =
         file.unwrap_or_else(|| OutputFile::unnamed_or_next(Path::new(&name), Kind::Workload));
     file.write(&saved.text()?)?;
-    Ok((runs, Some((smallest, saved, file.to_path_buf()))))
+    Ok((reduced, Some(file.to_path_buf())))
 }

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use quorate_checker::{Cancel, Program};
+use quorate_harness::support::escape::shell_word;
 use quorate_platform::process::Process;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionbio};
@@ -61,8 +62,13 @@ enum Silence {
 }
 
 impl ModelCommand {
-    pub fn program(command: &str) -> Arc<dyn Program> {
+    pub fn program(command: &str) -> Arc<Self> {
         Arc::new(Self { command: command.to_owned(), running: Mutex::new(None) })
+    }
+
+    /// The option that names it, as in a shell.
+    pub fn as_option(&self) -> String {
+        format!("--model-command {}", shell_word(&self.command))
     }
 
     fn start(&self) -> io::Result<Running> {
@@ -90,6 +96,16 @@ impl Program for ModelCommand {
         // A late answer must not be taken for the next one.
         slot.take_if(|_| answer.is_err());
         answer
+    }
+}
+
+/// Takes the place of a model that only a stored file names, which must not run.
+#[derive(Debug)]
+pub struct NotRun;
+
+impl Program for NotRun {
+    fn ask(&self, _: &str, _: Cancel) -> io::Result<String> {
+        Err(io::Error::other("was not run for this report"))
     }
 }
 

@@ -23,8 +23,25 @@ impl Bar {
     }
 }
 
+/// In a wider timeline, the labels stand below the bars.
+const COLUMNS_MAX: usize = 200;
+
 /// Draws a timeline. It preserves the order of all starts and ends, but not their distances.
 pub fn timeline(bars: &[Bar]) -> String {
+    let labelled = lanes(bars);
+    if labelled.lines().all(|line| line.chars().count() <= COLUMNS_MAX) {
+        return labelled;
+    }
+    let (mut bars, mut legend) = (bars.to_vec(), Vec::new());
+    bars.sort_by_key(|bar| bar.call);
+    for (number, bar) in (1..).zip(&mut bars) {
+        let label = std::mem::replace(&mut bar.label, format!("#{number}"));
+        legend.push(format!("{:>3}  {label}\n", bar.label));
+    }
+    lanes(&bars) + &legend.concat()
+}
+
+fn lanes(bars: &[Bar]) -> String {
     let mut instants: Vec<u32> =
         bars.iter().flat_map(|b| [Some(b.call), b.ret]).flatten().collect();
     instants.sort_unstable();

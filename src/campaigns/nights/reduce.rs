@@ -86,6 +86,8 @@ pub struct Reduction<'r> {
 pub struct Reduced {
     /// The number of all its runs.
     pub runs: u64,
+    /// Whether the time ended before all smaller workloads were tried.
+    pub is_cut_short: bool,
     /// `None` if none of them has shown the finding.
     pub found: Option<(Workload, Saved)>,
 }
@@ -113,11 +115,13 @@ struct Search<'r> {
     /// The time of the last runs that went side by side.
     round: Duration,
     tried: Vec<Workload>,
+    is_cut_short: bool,
 }
 
 impl Reduction<'_> {
     pub fn run(self) -> Result<Reduced> {
-        let mut search = Search { of: self, runs: 0, round: Duration::ZERO, tried: Vec::new() };
+        let (round, tried) = (Duration::ZERO, Vec::new());
+        let mut search = Search { of: self, runs: 0, round, tried, is_cut_short: false };
         let mut chain: Vec<Shown> = Vec::from_iter(search.reproduce()?);
         while let Some(best) = chain.last()
             && let Some(next) = search.improve(best)?
@@ -132,7 +136,7 @@ impl Reduction<'_> {
             saved.set_repeats(repeats);
             (workload, saved)
         });
-        Ok(Reduced { runs: search.runs, found })
+        Ok(Reduced { runs: search.runs, is_cut_short: search.is_cut_short, found })
     }
 }
 
@@ -151,6 +155,7 @@ impl Search<'_> {
     fn reproduce(&mut self) -> Result<Option<Shown>> {
         let mut all = self.of.run.map_or_default(|run| recordings(run, self.of.workload));
         all.push(self.of.workload.without_must_reach());
+        all.sort_by_key(|one| one.nemesis.len());
         let mut turns = all.iter().cycle();
         while self.has_time(1) {
             let batch: Vec<&Workload> =
@@ -168,7 +173,9 @@ impl Search<'_> {
         let Shown { workload, dir, .. } = best;
         let is_recorded = workload.nemesis.iter().any(|fault| fault.directions.seed.is_some());
         let mut all = recordings(dir, workload);
-        all.retain(|other| !is_recorded || other.nemesis.len() < workload.nemesis.len());
+        // A longer list of faults is only worth it as a way to a steady failure.
+        let may_grow = !is_recorded && !best.is_steady();
+        all.retain(|other| may_grow || other.nemesis.len() < workload.nemesis.len());
         all.extend(smaller(workload).into_iter().chain(shorter(workload)));
         // Faults that missed the finding in a long run would miss it in a shorter one, too.
         all.retain(|one| {
@@ -179,7 +186,8 @@ impl Search<'_> {
         });
         for batch in all.chunks(self.jobs().div_ceil(ATTEMPTS) as usize) {
             // Time is left for a second measurement.
-            if !self.has_time(ATTEMPTS.div_ceil(self.jobs()) + 3 * REPEATS.div_ceil(self.jobs())) {
+            if !self.has_time(ATTEMPTS.div_ceil(self.jobs()) + 2 * REPEATS.div_ceil(self.jobs())) {
+                self.is_cut_short = true;
                 break;
             }
             let results = self.try_each(&Vec::from_iter(batch), ATTEMPTS)?;
@@ -209,13 +217,15 @@ impl Search<'_> {
         // The runs for which it was chosen do not count.
         let mut best = Shown { repeats: Repeats::default(), ..smallest.clone() };
         for (place, one) in iter::once(smallest).chain(longer).chain(earlier).enumerate() {
-            if best.repeats.failures >= FAILURES_WANTED
-                || !self.has_time(REPEATS.div_ceil(self.jobs()))
-            {
+            // Fewer runs are better than none, but no ground to prefer another workload.
+            let fewest = if place == 0 { 1 } else { REPEATS };
+            let times =
+                (fewest..=REPEATS).rfind(|times| self.has_time(times.div_ceil(self.jobs())));
+            let Some(times) = times.filter(|_| best.repeats.failures < FAILURES_WANTED) else {
                 break;
-            }
+            };
             let before = self.runs;
-            match self.try_each(&[&one.workload], REPEATS)?.pop().flatten() {
+            match self.try_each(&[&one.workload], times)?.pop().flatten() {
                 Some(shown) if shown.repeats.failures > best.repeats.failures => best = shown,
                 None if place == 0 => best.repeats.runs = self.runs - before,
                 _ => {}

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 use quorate_checker::{
-    Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, Program,
-    ReadOptions, Syntax,
+    Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, ReadOptions,
+    Syntax,
 };
 use quorate_commands::history::Reading;
 use quorate_harness::support::escape::shell_word;
 use quorate_run::own_model::ModelCommand;
+use serde_json::json;
 
 use crate::cli::names::find_named;
 
@@ -22,7 +23,7 @@ pub(in crate::cli) struct ReadingArgs {
     /// A program that is the model of an object of your own. For each line {"state": …, "f": …, "value": …}, it writes
     /// {"state": …, "result": …}, or a list of such outcomes. The first state is null.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["model", "initial"], value_parser = parse_model_command)]
-    model_command: Option<Arc<dyn Program>>,
+    model_command: Option<Arc<ModelCommand>>,
     #[command(flatten)]
     file: FileArgs,
     /// Initial value of registers as JSON, or by key as in '{"x": 0, "y": 0}'; for registers with versions
@@ -143,7 +144,9 @@ enum NilReadArg {
     Any,
 }
 
-pub(in crate::cli) fn parse_model_command(command: &str) -> Result<Arc<dyn Program>, &'static str> {
+pub(in crate::cli) fn parse_model_command(
+    command: &str,
+) -> Result<Arc<ModelCommand>, &'static str> {
     let is_empty = command.trim().is_empty();
     if is_empty {
         Err("expected a command, such as 'python3 model.py'")
@@ -192,14 +195,39 @@ impl ReadingArgs {
             allow_internal_anomalies: self.allow_internal_anomalies,
             version_order: self.version_order.clone(),
             key_order: self.key_order,
-            program: self.model_command.clone(),
+            program: self.model_command.clone().map(|command| command as _),
         }
+    }
+
+    /// The options that were given, as in a shell.
+    pub(in crate::cli) fn as_options(&self) -> Vec<String> {
+        let format = self.file.format.and_then(|format| format.to_possible_value());
+        let mut options = as_options(&self.to_reading(), &self.file);
+        options.extend(format.map(|format| format!("--format {}", format.get_name())));
+        options.extend(self.model_command.as_deref().map(ModelCommand::as_option));
+        options
     }
 
     /// The format of the file and the names of its fields, as far as they are given.
     pub(in crate::cli) fn format(&self) -> ReadOptions {
         self.file.options()
     }
+}
+
+/// The options that make Quorate read a history in this way.
+pub(in crate::cli) fn as_options(reading: &HistoryOptions, file: &FileArgs) -> Vec<String> {
+    let HistoryOptions { object, initial, version_order, key_order, .. } = reading;
+    let model = object.filter(|model| ![Object::Register, Object::Own].contains(model));
+    let options = [
+        model.map(|model| format!("--model {model}")),
+        initial.as_ref().map(|first| format!("--initial {}", shell_word(json!(first).to_string()))),
+        (reading.failed_cas == FailedCas::Mismatch).then(|| "--failed-cas mismatch".to_owned()),
+        (reading.nil_read == NilRead::Any).then(|| "--nil-read any".to_owned()),
+        reading.allow_internal_anomalies.then(|| "--allow-internal-anomalies".to_owned()),
+        version_order.as_ref().map(|field| format!("--version-order {field}")),
+        key_order.map(|order| format!("--key-order {order}")),
+    ];
+    options.into_iter().flatten().chain(file.fields()).collect()
 }
 
 impl FileArgs {

@@ -1,7 +1,7 @@
 //! `quorate shrink` for a finding on nodes that Quorate starts.
 
 use anyhow::Result;
-use quorate_campaigns::nights::Sought;
+use quorate_campaigns::nights::{Reduced, Sought};
 use quorate_commands::interrupt::was_signalled;
 use quorate_commands::reduce::{Reduce, reduce, sized};
 use quorate_harness::support::escape::shell_path;
@@ -30,7 +30,7 @@ pub(super) fn shrink(args: &ShrinkArgs, workload: Workload, seed: Seed) -> Resul
         return nothing(format!("the run shows no {wanted}"), Exit::NotAsExpected);
     }
     let what = sought.as_ref().map_or("a finding", Sought::name).to_owned();
-    let (runs, found) = reduce(Reduce {
+    let (Reduced { runs, is_cut_short, found }, path) = reduce(Reduce {
         workload,
         seed,
         sought,
@@ -40,7 +40,7 @@ pub(super) fn shrink(args: &ShrinkArgs, workload: Workload, seed: Seed) -> Resul
         save: args.save.as_ref(),
         is_quiet: args.output.hides_progress(),
     })?;
-    let Some((smallest, saved, path)) = found else {
+    let Some(((smallest, saved), path)) = found.zip(path) else {
         let runs = counted(runs, "run");
         let why = format!(
             "none of {runs} showed {what}, so nothing was saved; a longer --time-limit may help"
@@ -58,6 +58,7 @@ pub(super) fn shrink(args: &ShrinkArgs, workload: Workload, seed: Seed) -> Resul
             "duration_ns": smallest.clients.time_limit,
             "repeats": repeats,
             "runs": runs,
+            "out_of_time": is_cut_short,
             "interrupted": was_signalled(),
             "saved": path,
         })
@@ -74,6 +75,13 @@ pub(super) fn shrink(args: &ShrinkArgs, workload: Workload, seed: Seed) -> Resul
         entry(&mut text, "before", &before);
         entry(&mut text, "after", &(sized(&smallest) + &kinds));
         entry(&mut text, "rate", &rate);
+        if is_cut_short {
+            entry(
+                &mut text,
+                "not tried",
+                "smaller workloads, which need a longer --time-limit or more --jobs",
+            );
+        }
         let (shown, word) = (path.display(), shell_path(&path));
         text + &format!(
             "\nsaved        {shown}\nreproduce    quorate run {word}\nafter a fix  quorate regress {word}\n"

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use quorate_checker::{
-    Anomaly, Assessment, Budget, Caveat, Conclusion, Decision, Engine, Examined, Finding, Gap, Isolation,
-    KeyResult, LoadedHistory, Object, Syntax, Until, Verdict,
+    Anomaly, Assessment, Budget, Caveat, Conclusion, Decision, Engine, Examined, Finding, Gap,
+    Isolation, KeyResult, LoadedHistory, Object, Syntax, Until, Verdict,
 };
 use quorate_harness::support::time::Nanos;
 use quorate_harness::support::warnings;
@@ -349,11 +349,13 @@ fn check_loaded(args: &Check, path: &Path, loaded: &Loaded, limits: Limits) -> R
 
 /// Combines a result with what was read, for output.
 fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checked {
-    let Found { keys, anomalies, said_by_model, asked, verdict: found, shown, details, mut json } = found;
+    let Found { keys, anomalies, said_by_model, asked, verdict: found, shown, details, mut json } =
+        found;
     let assessment = loaded.assess(keys, asked.property());
     let mut headline = asked.headline_naming(&anomalies, &assessment, limits.over());
     if let Some(title) = said_by_model.filter(|_| headline.mark == Mark::Violated) {
-        headline.text = format!("Not linearizable{}", title.trim_start_matches(Anomaly::Contradiction.name()));
+        headline.text =
+            format!("Not linearizable{}", title.trim_start_matches(Anomaly::Contradiction.name()));
     }
     let verdict = assessment.conclusion().verdict();
     let shown = if verdict == found { &shown } else { verdict.name() };
@@ -424,7 +426,16 @@ fn on_isolation(
     let (shown, details, json) = on_level(level, &result[0]);
     let (keys, asked) = (Assessment::of_results(result), CheckedProperty::isolation(level));
     let anomalies = named_anomalies(recorded, result);
-    Ok(Some(Found { keys, anomalies, said_by_model: None, asked, verdict: result[0].verdict(), shown, details, json }))
+    Ok(Some(Found {
+        keys,
+        anomalies,
+        said_by_model: None,
+        asked,
+        verdict: result[0].verdict(),
+        shown,
+        details,
+        json,
+    }))
 }
 
 /// The result for each isolation level; empty if the object has no transactions.

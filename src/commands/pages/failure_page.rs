@@ -3,14 +3,17 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::Result;
 use quorate_campaigns::nights::FINDINGS;
 use quorate_checker::{Budget, Format, HistoryOptions};
 use quorate_harness::promise::Condition;
+use quorate_harness::protocol::Object;
 use quorate_harness::support::escape::shell_path;
 use quorate_output::report::{Subject, VerdictFile};
 use quorate_run::judge::{Headline, read_as};
+use quorate_run::own_model::NotRun;
 use quorate_run::store::{FAILURE, RunDir};
 use quorate_run::support::extra;
 
@@ -36,11 +39,16 @@ pub fn subject(dir: &Path) -> Result<Subject> {
     let (workload, failure) =
         (read_workload(&file)?.resolve_to_run()?, fs::read_to_string(dir.join(FAILURE))?);
     let object = workload.clients.registers.object;
-    let reading = if object.has_invariant() { read_as(object) } else { HistoryOptions::default() };
+    let reading = match object {
+        Object::Own(_) => HistoryOptions { program: Some(Arc::new(NotRun)), ..read_as(object) },
+        _ if object.has_invariant() => read_as(object),
+        _ => HistoryOptions::default(),
+    };
     let mut subject = of_history(
         &dir.join("history.jsonl"),
         &reading,
         &Some(Format::Jsonl).into(),
+        &[],
         Budget::GENEROUS,
     )?;
     let (headline, evidence) = failure.split_once("\n\n").unwrap_or((&failure, ""));

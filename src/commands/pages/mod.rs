@@ -11,6 +11,7 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_checker::{
     Assessment, Budget, Certificate, Format, HistoryOptions, KeyResult, ReadOptions, Until, Verdict,
 };
+use quorate_harness::protocol::Object;
 use quorate_harness::support::escape::shell_path;
 use quorate_harness::world::WorldKind;
 use quorate_output::report::{
@@ -18,6 +19,7 @@ use quorate_output::report::{
     page_with, plots,
 };
 use quorate_run::judge::{CheckedProperty, combined, examine};
+use quorate_run::own_model::ModelCommand;
 use quorate_run::source::ensure_readable_twice;
 use quorate_run::store::{RunDir, RunInfo, replace};
 
@@ -127,13 +129,20 @@ fn subject(
     let commit = dir.build()?.commit.map_or_default(|commit| format!(" ({commit})"));
     let [history, proof] =
         ["history.jsonl", "certificate.json"].map(|name| shell_path(dir.file(name)));
+    let mut verify = format!("quorate verify {history} {proof}");
+    if certificate.reading.model == quorate_checker::Object::Own
+        && let Object::Own(own) =
+            read_workload(&dir.file("workload.toml"))?.resolve_to_run()?.clients.registers.object
+    {
+        verify += &format!(" {}", ModelCommand::program(&own.model).as_option());
+    }
     let mut origin = vec![
         ("run", path.to_string()),
         ("reproduce", again(dir, &info)),
         ("world", info.world.name().to_owned()),
         ("started", info.started),
         ("seed", info.seed.to_string()),
-        ("proof", format!("quorate verify {history} {proof}")),
+        ("proof", verify),
         ("version", format!("quorate {}{commit}", info.quorate)),
     ];
     origin.extend(trace.origin.clone().map(|time| (TIME_ZERO, time)));
@@ -159,11 +168,12 @@ fn spacetimes(
     Ok(behind(&workload, info.seed, result, certificate, trace))
 }
 
-/// The report of a history, which is checked for all conditions.
+/// The report of a history, which is checked for all conditions. `options` are those that gave `reading` and `format`.
 pub fn of_history(
     path: &Path,
     reading: &HistoryOptions,
     format: &ReadOptions,
+    options: &[String],
     budget: Budget,
 ) -> Result<Subject> {
     ensure_readable_twice(path)?;
@@ -195,7 +205,10 @@ pub fn of_history(
         ("format", loaded.format.name().to_owned()),
         ("object", recorded.object.name().to_owned()),
         ("initial", reading.initial.as_ref().map_or_default(ToString::to_string)),
-        ("reproduce", format!("quorate check {}", shell_path(path))),
+        (
+            "reproduce",
+            [&[format!("quorate check {}", shell_path(path))], options].concat().join(" "),
+        ),
         ("version", format!("quorate {}", quorate_run::support::version::full())),
     ];
     origin.extend(trace.origin.clone().map(|time| (TIME_ZERO, time)));

@@ -257,7 +257,12 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     };
     // Every mode but `off` flushes the log of the primary, so `remote_write` only matters once a standby is promoted.
     let is_unsynced = commit == "off" || (commit == "remote_write" && standbys > 0 && fails_over);
-    let cluster = if fails_over || reads != "uncommitted" {
+    // Patroni only promotes a standby that commits wait for. A majority does the same among this many nodes.
+    let candidates = 2 * standbys as u16 + 1;
+    let is_promoted_safely = has_patroni_mode(choice) && fails_over && !choice.is_on(&ANY_STANDBY);
+    let cluster = if is_promoted_safely && standbys > 0 && candidates + 1 < n {
+        Model::new(Protocol::Primary, candidates).set("acks", standbys as u16)
+    } else if fails_over || reads != "uncommitted" {
         waiting_for(choice, standbys as u16)
     } else {
         Model::new(Protocol::Primary, 1).set("acks", 0)

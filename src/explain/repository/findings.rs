@@ -23,8 +23,7 @@ use crate::platform::exposure_of;
 use crate::review::survey;
 use crate::{Asked, Group, Options, Outcome, Review};
 
-const NO_FIX: &str =
-    "no small change prevents it; --cluster shows the remedies, and --may-lose-writes accepts it";
+const NO_FIX: &str = "no small change prevents it; --may-lose-writes accepts it";
 
 /// A cluster with its findings, each about one dataset at most.
 #[derive(Debug)]

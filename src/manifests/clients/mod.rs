@@ -100,6 +100,10 @@ pub(crate) fn add(deployment: &mut Deployment, claims: &[Claim], is_listed: bool
             set_level(deployment, (setting, option), &facts);
             for claim in &facts {
                 let (path, level) = (&*claim.line.path, claim.level().unwrap_or_default());
+                if let Evidence::Driver(Driver { fix: Some((change, advice)), .. }) = claim.evidence
+                {
+                    deployment.knowledge.fixes.insert(change, advice);
+                }
                 let note = match &claim.evidence {
                     Evidence::Stated(path, _) => format!(
                         "{} states {name} {level} for the clients in {path}.",
@@ -209,7 +213,11 @@ fn unknown(claim: &Claim, all: &[&Claim], option: &'static str, is_listed: bool)
     let (assumed, remedy, key) = match claim.evidence {
         Evidence::Written(written) => (
             format!("the requests that matter do not use {name} {written}, as in {origin}"),
-            format!("write {} in that line, or review it and accept this finding", setting.usual()),
+            format!(
+                "write {} in that line, as its client spells that{}, or review it and accept this finding",
+                setting.usual(),
+                if *name == "acks" { " (often -1)" } else { "" }
+            ),
             // Files of accepted findings have these keys.
             match *name {
                 "acks" => format!("acks={written}"),

@@ -1,6 +1,8 @@
 //! Searches any text file for the settings of clients. No language is parsed, so what it finds can accuse a client, but never
 //! vouches for one.
 
+use percent_encoding::percent_decode_str;
+
 use super::table::{SETTINGS, Setting};
 use super::{Claim, Evidence};
 use crate::paths::{extension, is_documentation, is_test};
@@ -195,8 +197,15 @@ impl Found {
             let shell = |line: &str| {
                 if line.contains("${") { line.replace(":-", ":") } else { line.to_owned() }
             };
-            let plain: Vec<String> =
-                without_comments(text).replace("\\n", " ").lines().map(shell).collect();
+            // A URL may have a setting among its options.
+            let decoded = |line: &str| {
+                percent_decode_str(line).decode_utf8_lossy().replace(['\n', '\r'], " ")
+            };
+            let plain: Vec<String> = without_comments(text)
+                .replace("\\n", " ")
+                .lines()
+                .map(|line| shell(&decoded(line)))
+                .collect();
             Tree::of_file(path, &plain.join("\n").replace("#define", ""))
                 .lines()
                 .collect::<Vec<_>>()

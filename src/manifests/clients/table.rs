@@ -43,6 +43,8 @@ pub(crate) struct Driver {
     pub(super) may_differ: bool,
     /// Whether it reads the configuration that Quorate parses.
     pub(super) reads_files: bool,
+    /// A change of the setting, and the advice for it if this client calls the setting something else.
+    pub(super) fix: Option<(String, String)>,
 }
 
 impl Setting {

@@ -53,6 +53,10 @@ const DEFAULTS: &str = "topics have the brokers' defaults";
 const NO_TOPIC: &str = "No file declares a topic, so this is about one with the brokers' defaults, such as default.replication.factor.";
 
 fn is_acks(name: &str) -> bool {
+    // Beats and the OpenTelemetry Collector ignore or refuse a plain `acks`.
+    if ["output.kafka.", "exporters.kafka"].iter().any(|start| name.starts_with(start)) {
+        return name.ends_with(".required.acks");
+    }
     ["acks", "request.required.acks"].contains(&name)
         || name.rsplit('.').next() == Some("acks")
             && ["kafka", "producer", "mp.messaging"].iter().any(|word| name.contains(word))

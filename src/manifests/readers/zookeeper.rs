@@ -101,6 +101,13 @@ fn listed(process: &Process) -> Result<Vec<Tree>, String> {
         .filter(|(name, _)| name.starts_with("server."));
     let mut all: Vec<Tree> = in_files.map(|(_, value)| value).collect();
     let list = process.any_variable(&LISTS);
+    // The official image only writes the list of its variable into a file that does not exist yet.
+    let ignores_list = process.has_usual_command()
+        && !process.is_of_bitnami()
+        && process.files.iter().any(|(path, _)| path == "/conf/zoo.cfg");
+    if all.is_empty() && ignores_list && list.exists() {
+        return Err(list.wrong("the image ignores this list, since /conf/zoo.cfg is mounted, so each server runs alone; expected the servers in that file"));
+    }
     if all.is_empty() {
         let entries =
             list.text().split([' ', '\n', ',', ';']).filter(|entry| entry.matches(':').count() > 1);

@@ -25,9 +25,8 @@ pub fn read_as(object: Object) -> HistoryOptions {
 
 /// The same for the object of a workload that the user has asked to run.
 pub fn judged_as(object: Object) -> HistoryOptions {
-    let program =
-        if let Object::Own(own) = object { Some(ModelCommand::program(&own.model)) } else { None };
-    HistoryOptions { program, ..read_as(object) }
+    let Object::Own(own) = object else { return read_as(object) };
+    HistoryOptions { program: Some(ModelCommand::program(&own.model)), ..read_as(object) }
 }
 
 /// Fails if the model of an object cannot answer for each of its operations.

@@ -33,6 +33,10 @@ pub(super) enum Mistake {
     #[error("`{0}`: found {1}; expected {ARGUMENT_FORM}")]
     Argument(String, toml::Value),
     #[error(
+        "`{0}`: found `{1} = true`; expected `reads = true`, or for an argument {ARGUMENT_FORM}"
+    )]
+    Flag(String, String),
+    #[error(
         "`{0}`: found the choice {1}; expected integers, true, false, or words of letters, digits, `_` and `-`"
     )]
     Choice(String, toml::Value),
@@ -94,6 +98,9 @@ fn function(name: &str, given: &toml::Value) -> Result<OwnFunction, Mistake> {
     for (field, given) in &fields {
         if TAKEN_ARGUMENTS.contains(&field.as_str()) {
             return Err(Mistake::Taken(name.to_owned(), field.clone()));
+        }
+        if given.as_bool() == Some(true) {
+            return Err(Mistake::Flag(name.to_owned(), field.clone()));
         }
         arguments.push((plain(field, '_')?, argument(name, given)?));
     }

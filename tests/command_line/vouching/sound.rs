@@ -133,7 +133,8 @@ fn zookeeper(count: usize) -> Vec<Service> {
     services(count, "z", "zookeeper:3.9", &format!("ZOO_MY_ID=#|ZOO_SERVERS={servers}"), "")
 }
 
-const OF_ZOOKEEPER: [Edit; 3] = [
+const OF_ZOOKEEPER: [Edit; 4] = [
+    Edit::Mount("z", "/conf/zoo.cfg", "dataDir=/data\nclientPort=2181"),
     Edit::Variable("z", "ZOO_MY_ID", "@"),
     Edit::Variable("z", "ZOO_MY_ID", "9"),
     Edit::Variable("z", "ZOO_SERVERS", "server.#=z#:2888:3888;2181 server.@=z@:2888:3888;2181"),
@@ -141,7 +142,16 @@ const OF_ZOOKEEPER: [Edit; 3] = [
 
 const BROKER: &str = "KAFKA_DEFAULT_REPLICATION_FACTOR=3|KAFKA_MIN_INSYNC_REPLICAS=2|KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3";
 
-const OF_PRODUCERS: [Edit; 24] = [
+const OF_PRODUCERS: [Edit; 27] = [
+    Edit::File("ship/filebeat.yml", "output.kafka:\n  hosts: [k1]\n  acks: all"),
+    Edit::File(
+        "ship/collector.yaml",
+        "exporters:\n  kafka:\n    brokers: [k1]\nservice:\n  pipelines:\n    logs:\n      exporters: [kafka]",
+    ),
+    Edit::File(
+        "app/index.js",
+        "const kafka = require('kafka-node');\nnew kafka.Producer(client);",
+    ),
     Edit::File(
         "ship/fluent-bit.conf",
         "[OUTPUT]\n    Name kafka\n    rdkafka.request.required.acks 1",

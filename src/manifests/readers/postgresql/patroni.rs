@@ -47,14 +47,31 @@ pub(super) fn directories(process: &Process) -> Option<Vec<Directory>> {
     )
 }
 
+/// The name of the cluster of a server.
+fn scope(server: &Process) -> Tree {
+    let in_file = configuration(server).unwrap_or_default().get("scope");
+    server.any_variable(&["PATRONI_SCOPE", "SCOPE"]).or(in_file)
+}
+
+/// That a server beside these belongs to another cluster, which may be a typo.
+fn other_scope(repository: &Repository, servers: &[&Process]) -> Option<String> {
+    let (first, own) = (servers[0], scope(servers[0]));
+    let is_apart = |other: &&Process| {
+        is_server(other) && other.scope == first.scope && scope(other).text() != own.text()
+    };
+    let other = repository.processes.iter().find(is_apart)?;
+    Some(format!(
+        "{} is no member, since its scope is {} ({}) instead of {}.",
+        other.name,
+        scope(other).text(),
+        scope(other).origin(),
+        own.text()
+    ))
+}
+
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     let servers = repository.processes.iter().filter(|it| is_server(it));
-    let groups = grouped(servers, |it| {
-        it.any_variable(&["PATRONI_SCOPE", "SCOPE"])
-            .or(configuration(it).unwrap_or_default().get("scope"))
-            .text()
-            .to_owned()
-    });
+    let groups = grouped(servers, |it| scope(it).text().to_owned());
     let mut all: Vec<Cluster> =
         groups.iter().map(|servers| in_containers(repository, servers)).collect();
     let mut files = BTreeMap::<_, Vec<&Tree>>::new();
@@ -322,6 +339,7 @@ fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
             add_doubts(&mut deployment, &configuration(server)?, &first);
         }
         deployment.knowledge.unknowns.extend(disagreement(servers));
+        deployment.notes.extend(other_scope(repository, servers));
         deployment.knowledge.unknowns.extend(etcd::disagreement(&stores));
         if stores.is_empty() && !is_in_kubernetes {
             add_unknown_store(&mut deployment.knowledge);

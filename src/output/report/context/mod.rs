@@ -33,6 +33,8 @@ use super::spacetime::{letter, of_logged_messages};
 
 /// Only so many counterexamples have a context, since each has hundreds of lines.
 const CONTEXTS_MAX: usize = 5;
+/// The terminal has only so many operations of a counterexample, like its timeline.
+const MOMENTS_MAX: usize = 12;
 /// The cause of a violation is often an election or a recovery shortly before it.
 const BEFORE: Nanos = 5 * SECOND;
 const AFTER: Nanos = SECOND;
@@ -146,7 +148,11 @@ impl Contexts {
         let found = latest_first.find_map(|op| Some((op, context.faults_during(op)?)));
         Some(match found {
             Some((op, faults)) => {
-                let operation = op.text.replace(" → ", " of ").replacen("write ", "write of ", 1);
+                let has_argument =
+                    op.text.split(" → ").next().is_some_and(|call| call.contains(' '));
+                let result = if has_argument { " that returned " } else { " of " };
+                let operation =
+                    op.text.replacen(" → ", result, 1).replacen("write ", "write of ", 1);
                 format!("The {operation} went to {} during this fault: {faults}.", op.node)
             }
             None => match context.faults_between() {
@@ -161,7 +167,15 @@ impl Contexts {
         let mut facts = Facts::default();
         let Some(context) = self.of_first_violation() else { return facts };
         facts.heading(Rank::Background, "In the cluster at those moments:");
-        for op in &context.operations {
+        let earlier = context.operations.len().saturating_sub(MOMENTS_MAX);
+        if earlier > 0 {
+            facts.entry(
+                Rank::Background,
+                "before",
+                &format!("{earlier} more, which the report has."),
+            );
+        }
+        for op in &context.operations[earlier..] {
             let mut text = format!("{} on {}", op.text, op.node);
             text.extend(context.leaders_during(op).map(|leaders| format!(". Leader: {leaders}")));
             let faults = context.faults_during(op).unwrap_or_else(|| "none".to_owned());
