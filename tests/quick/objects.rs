@@ -119,7 +119,9 @@ impl Store {
                 let id = if makes_up { 1 } else { self.asked as i64 };
                 return Response::Answer(Box::new(Datum::Int(id)));
             }
-            Action::Own { .. } => unreachable!("no workload here has a rule"),
+            Action::Own { .. } | Action::Modelled(_) => {
+                unreachable!("no workload here has a rule or a model")
+            }
             Action::Echo(value) => {
                 let value = if makes_up { 1 << 40 } else { value };
                 return Response::Answer(Box::new(Datum::Int(value)));

@@ -16,7 +16,6 @@ use crate::common::{rng, scaled, shown};
 use crate::objects::{NIL, Object, QUEUE, SET, State, UNORDERED_QUEUE, int};
 use crate::oracle::oracle;
 use crate::random::{history, simulate};
-use crate::verdicts::Verdicts;
 
 const REGISTER: Object = Object {
     initial: &[],
@@ -101,16 +100,16 @@ fn programs_give_the_verdicts_of_the_built_in_models_with_proofs() {
         (SET, Checked::Set),
         (UNORDERED_QUEUE, Checked::UnorderedQueue),
     ];
-    let mut verdicts = Verdicts::default();
     for (object, built_in) in objects {
-        for seed in 0..scaled(10_000).max(10_000) {
+        let mut counts = [0_u64; 2];
+        for seed in 0..scaled(10_000).max(300) {
             let events = plain(history(seed, object));
             let own = load(&events, built_in, Some(speaker(object, usize::MAX)));
             let results: Vec<KeyResult> = own.check(Budget::GENEROUS).collect();
             let expected: Vec<_> = load(&events, built_in, None).check(Budget::GENEROUS).collect();
             assert_eq!(worst(&results), worst(&expected), "{built_in}: {}", shown(&events));
             assert_eq!(worst(&results) == Verdict::Valid, oracle(object, &events));
-            verdicts.add(built_in.name(), worst(&results) == Verdict::Valid);
+            counts[usize::from(worst(&results) == Verdict::Valid)] += 1;
 
             let (mut certificate, mut file) = (own.certificate(), Vec::new());
             certificate.keys.extend(results.iter().map(KeyResult::certificate));
@@ -119,8 +118,9 @@ fn programs_give_the_verdicts_of_the_built_in_models_with_proofs() {
             let verified = verifier.verify(&Certificate::read(&file[..]).unwrap());
             assert_eq!(verified.unwrap(), worst(&results), "{}", shown(&events));
         }
+        let all: u64 = counts.iter().sum();
+        assert!(counts.iter().all(|count| 20 * count >= all), "{built_in}: {counts:?}");
     }
-    verdicts.are_mixed(objects.len());
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Shrinks a finding on real nodes. Runs are not deterministic, so each smaller workload must be seen to fail, and the
 //! rate of the last one is measured in runs of its own.
 
+use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, iter};
@@ -18,10 +19,14 @@ use super::remove;
 use super::saved::{Failure, Saved};
 use super::signature::Signature;
 use crate::torture::evidence_of;
-use crate::torture::real::{Finished, LiveCampaign, Repeats, recordings, shorter, smaller};
+use crate::torture::real::{
+    Finished, LiveCampaign, Repeats, few_turns, recordings, shorter, smaller,
+};
 
-/// The runs of each smaller workload. It replaces one that failed every time only if it does so, too.
-const ATTEMPTS: u64 = 2;
+/// The further runs of a workload whose first run has shown the finding.
+const CONFIRMATIONS: u64 = 2;
+/// So many faults are few enough, if they make a failure steadier.
+const FEW: usize = 3;
 /// The runs that measure the rate, and how many of them should fail.
 const REPEATS: u64 = 5;
 const FAILURES_WANTED: u64 = 4;
@@ -158,50 +163,68 @@ impl Search<'_> {
         all.sort_by_key(|one| one.nemesis.len());
         let mut turns = all.iter().cycle();
         while self.has_time(1) {
-            let batch: Vec<&Workload> =
-                turns.by_ref().take(self.jobs().div_ceil(ATTEMPTS) as usize).collect();
-            let shown = self.try_each(&batch, ATTEMPTS)?.into_iter().flatten();
-            if let Some(first) = shown.min_by_key(|shown| !shown.is_steady()) {
+            let batch: Vec<&Workload> = turns.by_ref().take(self.of.live.jobs).collect();
+            if let Some(first) = self.steadiest(&batch)? {
                 return Ok(Some(first));
             }
         }
         Ok(None)
     }
 
-    /// The first workload that is smaller, and fails as surely.
+    /// A workload that is smaller and fails every time. While the best one does not, also one that fails more often.
     fn improve(&mut self, best: &Shown) -> Result<Option<Shown>> {
         let Shown { workload, dir, .. } = best;
-        let is_recorded = workload.nemesis.iter().any(|fault| fault.directions.seed.is_some());
+        let most = if best.is_steady() { 0 } else { FEW };
         let mut all = recordings(dir, workload);
-        // A longer list of faults is only worth it as a way to a steady failure.
-        let may_grow = !is_recorded && !best.is_steady();
-        all.retain(|other| may_grow || other.nemesis.len() < workload.nemesis.len());
+        all.extend(few_turns(&self.of.workload.without_must_reach(), workload));
+        all.retain(|one| one.nemesis.len() < workload.nemesis.len() || one.nemesis.len() <= most);
         all.extend(smaller(workload).into_iter().chain(shorter(workload)));
         // Faults that missed the finding in a long run would miss it in a shorter one, too.
         all.retain(|one| {
             let is_tried = |old: &Workload| {
                 old == one || old.nemesis == one.nemesis && one.nemesis != workload.nemesis
             };
-            !self.tried.iter().any(is_tried)
+            one != workload && !self.tried.iter().any(is_tried)
         });
-        for batch in all.chunks(self.jobs().div_ceil(ATTEMPTS) as usize) {
+        let is_better = |shown: &Shown| {
+            let (own, old) = (shown.repeats.failures, best.repeats.failures);
+            let is_smaller = shown.workload.nemesis.len() < workload.nemesis.len();
+            shown.is_steady()
+                || own > old
+                || own == old && is_smaller && workload.nemesis.len() > FEW
+        };
+        for batch in all.chunks(self.of.live.jobs) {
             // Time is left for a second measurement.
-            if !self.has_time(ATTEMPTS.div_ceil(self.jobs()) + 2 * REPEATS.div_ceil(self.jobs())) {
+            let rounds =
+                1 + CONFIRMATIONS.div_ceil(self.jobs()) + 2 * REPEATS.div_ceil(self.jobs());
+            if !self.has_time(rounds) {
                 self.is_cut_short = true;
                 break;
             }
-            let results = self.try_each(&Vec::from_iter(batch), ATTEMPTS)?;
-            let mut good = None;
-            for (one, shown) in batch.iter().zip(results) {
-                let shown = shown.filter(|shown| shown.is_steady() || !best.is_steady());
-                self.tried.extend((shown.is_none() || good.is_none()).then(|| one.clone()));
-                good = good.or(shown);
-            }
-            if good.is_some() {
-                return Ok(good);
+            let shown = self.steadiest(&Vec::from_iter(batch))?.filter(is_better);
+            self.tried.extend_from_slice(batch);
+            if shown.is_some() {
+                return Ok(shown);
             }
         }
         Ok(None)
+    }
+
+    /// Runs each workload once, and then repeats those that have shown the finding, until one does so every time.
+    fn steadiest(&mut self, workloads: &[&Workload]) -> Result<Option<Shown>> {
+        let mut all = Vec::from_iter(self.try_each(workloads, 1)?.into_iter().flatten());
+        for batch in all.chunks_mut(self.jobs().div_ceil(CONFIRMATIONS) as usize) {
+            let workloads: Vec<&Workload> = batch.iter().map(|shown| &shown.workload).collect();
+            let again = self.try_each(&workloads, CONFIRMATIONS)?;
+            for (shown, again) in batch.iter_mut().zip(again) {
+                shown.repeats.runs += CONFIRMATIONS;
+                shown.repeats.failures += again.map_or(0, |again| again.repeats.failures);
+            }
+            if batch.iter().any(Shown::is_steady) {
+                break;
+            }
+        }
+        Ok(all.into_iter().min_by_key(|shown| Reverse(shown.repeats.failures)))
     }
 
     /// Measures the rate of the smallest workload. If that is low, tries a longer run, in which its faults repeat, and then

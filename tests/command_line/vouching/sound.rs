@@ -143,15 +143,12 @@ const OF_ZOOKEEPER: [Edit; 4] = [
 const BROKER: &str = "KAFKA_DEFAULT_REPLICATION_FACTOR=3|KAFKA_MIN_INSYNC_REPLICAS=2|KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3";
 
 const OF_PRODUCERS: [Edit; 27] = [
-    Edit::File("ship/filebeat.yml", "output.kafka:\n  hosts: [k1]\n  acks: all"),
+    Edit::File("ship/filebeat.yml", "output.kafka: {hosts: [k1], acks: all}"),
     Edit::File(
         "ship/collector.yaml",
         "exporters:\n  kafka:\n    brokers: [k1]\nservice:\n  pipelines:\n    logs:\n      exporters: [kafka]",
     ),
-    Edit::File(
-        "app/index.js",
-        "const kafka = require('kafka-node');\nnew kafka.Producer(client);",
-    ),
+    Edit::File("app/index.js", "const kafka = require('kafka-node');\nnew kafka.Producer(client);"),
     Edit::File(
         "ship/fluent-bit.conf",
         "[OUTPUT]\n    Name kafka\n    rdkafka.request.required.acks 1",

@@ -9,14 +9,13 @@ QUORATE_FLAW selects one, or several with commas between them:
 
 import asyncio
 import os
+import signal
 import sys
-import time
 from pathlib import Path
 
-from common import Journal, Request, Response, log, serve, spawn
+from common import Journal, Request, Response, log, serve
 
 FLAWS = os.environ.get("QUORATE_FLAW", "").split(",")
-PAUSE_SECONDS = 0.35
 
 
 class Store:
@@ -29,14 +28,10 @@ class Store:
         self.values: dict[str, str] = dict(self.journal.read())
         self.journal.rewrite(self.values.items())
 
-    async def watch_clock(self) -> None:
-        while True:
-            before = time.monotonic()
-            await asyncio.sleep(0.02)
-            if time.monotonic() - before > PAUSE_SECONDS:
-                self.has_paused = True
-                if "complains" in FLAWS and self.has_restarted:
-                    log("assertion failed: the lease outlived its owner")
+    def resume(self) -> None:
+        self.has_paused = True
+        if "complains" in FLAWS and self.has_restarted:
+            log("assertion failed: the lease outlived its owner")
 
     async def handle(self, request: Request) -> Response:
         if request.method == "GET":
@@ -50,7 +45,7 @@ class Store:
 
 async def main() -> None:
     store = Store()
-    spawn(store.watch_clock())
+    asyncio.get_running_loop().add_signal_handler(signal.SIGCONT, store.resume)
     await serve(store.handle)
 
 

@@ -64,7 +64,7 @@ pub use outline::Outline;
 pub use probe::only_probed;
 pub use scope::{CutOff, Scope};
 pub use shrink::Repeats;
-pub(crate) use shrink::{recordings, shorter, smaller};
+pub(crate) use shrink::{few_turns, recordings, shorter, smaller};
 pub use trials::{Choices, Limits};
 
 const WORKLOAD: &str = "workload.toml";

@@ -219,6 +219,25 @@ pub(crate) fn recordings(dir: &Path, workload: &Workload) -> Vec<Workload> {
     all
 }
 
+/// A workload with one or two of its different turns, which then repeat for the whole run. Those come first that have the
+/// kinds of faults of `suspect`.
+pub(crate) fn few_turns(workload: &Workload, suspect: &Workload) -> Vec<Workload> {
+    let mut turns: Vec<&[FaultSchedule]> = Vec::new();
+    for turn in sequences(&workload.nemesis).filter(|turn| turn[0].directions.wait_for.is_some()) {
+        turns.extend((!turns.contains(&turn)).then_some(turn));
+    }
+    let alone = turns.iter().map(|turn| turn.to_vec());
+    let pairs = (1..turns.len()).flat_map(|second| (0..second).map(move |first| (first, second)));
+    let pairs = pairs.map(|(first, second)| [turns[first], turns[second]].concat());
+    let mut all: Vec<Vec<FaultSchedule>> = alone.chain(pairs).collect();
+    all.sort_by_key(|faults| {
+        let is_missing =
+            |wanted: &&FaultSchedule| faults.iter().all(|fault| fault.kind != wanted.kind);
+        suspect.nemesis.iter().filter(is_missing).count()
+    });
+    all.into_iter().map(|nemesis| Workload { nemesis, ..workload.clone() }).collect()
+}
+
 /// A workload with turns in half the time, and any workload with faults half as long.
 pub(crate) fn shorter(workload: &Workload) -> Vec<Workload> {
     let (mut all, mut sooner, mut briefer) = (Vec::new(), workload.clone(), workload.clone());

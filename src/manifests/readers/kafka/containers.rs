@@ -344,7 +344,9 @@ fn unknown_voters(nodes: &[Node], servers: &[&Process]) -> Option<Unknown> {
 
 /// Lets the list of voters decide which nodes are controllers, unless a script makes it.
 fn keep_voters(nodes: &mut Vec<Node>, servers: &[&Process]) {
-    let list = setting(servers[0], VOTERS);
+    // Lists that differ are an unknown. The longest one accuses least, and does not depend on the order of the servers.
+    let lists = servers.iter().rev().map(|server| setting(server, VOTERS));
+    let list = lists.max_by_key(|list| list.text().matches('@').count()).unwrap_or_default();
     let voters: Vec<&str> =
         list.text().split(',').filter(|voter| voter.contains('@')).map(host).collect();
     let is_literal = list
