@@ -6,7 +6,7 @@
 
   <groupId>quorate</groupId>
   <artifactId>quorate</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <description>Tests whether concurrent code is linearizable.</description>
 
   <properties>

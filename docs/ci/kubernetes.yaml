@@ -40,7 +40,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: quorate
-              image: YOUR-REGISTRY/quorate:0.4.0
+              image: YOUR-REGISTRY/quorate:0.5.0
               workingDir: /config
               env:
                 - { name: SHARDS, value: "8" }
