@@ -138,14 +138,14 @@ step_clients() {
     PATH=$state/latte/bin:$PATH cargo bench --features bench --bench clients | record_trend
 }
 
-# The first minutes on etcd, HTTP templates beside wrk, and the table of outages beside real servers.
+# The first minutes on etcd, HTTP templates beside wrk, the table of outages beside real servers, and a large store.
 step_benches() {
     local bench
     step_packages
     step_installed
     install_systems cassandra etcd postgresql
     apt_install wrk
-    for bench in first_minutes.py templates/main.py outages.py; do python3 "benches/$bench" "$quorate"; done | record_trend
+    for bench in first_minutes.py templates/main.py outages.py serve.py; do python3 "benches/$bench" "$quorate"; done | record_trend
 }
 
 # The tests that compare times. Nothing else may run beside them, not even each other.

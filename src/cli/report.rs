@@ -141,7 +141,7 @@ fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &OutputFile) -> Result<Exi
     let report = NightReport { night, saved: &trend.saved, folder: &folder };
     let answer = report.answer();
     args.ci.files().write(&report.junit(&answer), &view::markdown(&answer));
-    path.write(&trend_page(&trend, &link))?;
+    path.write(&trend_page(&trend, &folder, &link))?;
     print_written(args, path, &answer)?;
     Ok(Exit::AsExpected)
 }

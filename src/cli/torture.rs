@@ -90,7 +90,7 @@ pub(super) struct TortureArgs {
     calibration: Option<PathBuf>,
     #[command(flatten)]
     outcome: OutcomeArgs,
-    /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
+    /// Duration of each run (default: the time limit of the workload; for --system without a file, 15s to 75s).
     #[arg(long = "duration", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = activity_named,

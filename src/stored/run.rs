@@ -18,7 +18,7 @@ pub const INFO: Format = Format {
 };
 
 /// The hashes of the script and the style in the `report.html` of each release, which `serve` lets run.
-pub const REPORT_FINGERPRINTS: [[&str; 2]; 5] = [
+pub const REPORT_FINGERPRINTS: [[&str; 2]; 6] = [
     // dff405d
     [
         "sha256-o1JCG3kA+0QkWp8TDGOCOMYwkkLsw20aRDq8EtHhn1Y=",
@@ -43,6 +43,11 @@ pub const REPORT_FINGERPRINTS: [[&str; 2]; 5] = [
     [
         "sha256-vHAf/aO6lqnwI34g98qhafYbKlez0XHnYTY2H+9fyu0=",
         "sha256-1EW49k7afqV+hdTvYWiPxpeSK5WXQUvwM/BEmoNm3H0=",
+    ],
+    // ac36769a
+    [
+        "sha256-Lhq1X+PeENKXv4h07D9zYQY1Yv1DLg4OICgNIIITNUE=",
+        "sha256-53lrbaYjZYrp5/cjBjAo1zUUmp9jq3cKKOnHUwfYV2U=",
     ],
 ];
 

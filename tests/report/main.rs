@@ -16,6 +16,7 @@ mod pictures;
 mod site;
 #[path = "../common/skip.rs"]
 mod skip;
+mod truth;
 mod walks;
 
 // Links the drivers.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result, anyhow};
 use quorate_campaigns::nights::{
-    About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
+    About, Archive, Concluded, FINDINGS, Known, Limits, Lock, Memory, Trend, has_nights,
 };
 use quorate_harness::support::time::Nanos;
 use quorate_output::report::{href, trend_page};
@@ -147,8 +147,8 @@ impl Nights<'_> {
                 let report = failure_page::of_finding(Path::new(""), id);
                 dir.join(&report).is_file().then(|| href(&report))
             };
-            let page =
-                extra::catch("drawing", || Ok(trend_page(&Trend::of_ended(archive)?, &report)))?;
+            let draw = || Ok(trend_page(&Trend::of_ended(archive)?, &dir.join(FINDINGS), &report));
+            let page = extra::catch("drawing", draw)?;
             replace(&dir.join(PAGE), |out| out.write_all(page.as_bytes()))
         };
         let publish = || {

@@ -49,6 +49,15 @@ pub(super) fn page(left: &Entry, right: &Entry) -> Page {
     Page::new("comparison", body)
 }
 
+/// The page for any other number of runs than two.
+pub(super) fn refusal(selected: usize) -> Page {
+    let runs = counted(selected as u64, "run");
+    Page::new(
+        "comparison",
+        html! { header { (way_back()) h1 { "Comparison" } p { "You selected " (runs) "; expected two to compare." } } },
+    )
+}
+
 fn head(both: [&Entry; 2]) -> Markup {
     html! {
         thead { tr { th {} @for entry in both {
@@ -66,7 +75,8 @@ fn differences(left: &Entry, right: &Entry) -> Markup {
         names.iter().filter(|name| a.get(**name) != b.get(**name)).collect();
     let alike = names.len() - differing.len();
     let side = |settings: &BTreeMap<String, String>, name: &str| {
-        settings.get(name).map_or_else(|| "–".to_owned(), |value| fit(value))
+        let lines = settings.get(name).map_or("–", String::as_str).lines().enumerate();
+        html! { @for (number, line) in lines { @if number > 0 { br; } (fit(line)) } }
     };
     html! {
         @if names.is_empty() {
@@ -112,8 +122,18 @@ fn flatten(name: &str, value: &toml::Value, settings: &mut BTreeMap<String, Stri
             }
         }
         toml::Value::Array(items) if items.iter().any(toml::Value::is_table) => {
-            for (number, item) in (1..).zip(items) {
-                flatten(&format!("{name} {number}"), item, settings);
+            // Faults are matched by their kind, so that one more does not move the others.
+            let mut counts = BTreeMap::new();
+            for item in items {
+                let kind = item.get("fault").and_then(toml::Value::as_str);
+                let number: &mut u32 = counts.entry(kind).or_default();
+                *number += 1;
+                let own = match kind {
+                    Some(kind) if *number == 1 => kind.to_owned(),
+                    Some(kind) => format!("{kind} {number}"),
+                    None => number.to_string(),
+                };
+                flatten(&format!("{name} {own}"), item, settings);
             }
         }
         toml::Value::String(text) => drop(settings.insert(name.to_owned(), text.clone())),

@@ -1,11 +1,12 @@
 //! The runs in a store, and their regular files. Symbolic links are ignored.
 
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use anyhow::{Context, Result};
-use quorate_checker::Verdict;
-use quorate_run::judge::Mark;
+use quorate_run::answer::Content;
 use quorate_run::store::{RunDir, RunInfo, Status};
 use quorate_workload::{File as WorkloadFile, Workload};
 
@@ -20,6 +21,9 @@ pub(super) struct RunIndex {
     /// The canonical path of the store.
     root: PathBuf,
 }
+
+/// The inode, the time and the size of a file.
+pub(super) type Stamp = (u64, SystemTime, u64);
 
 /// A run, as far as it can be read.
 #[derive(Debug)]
@@ -61,8 +65,7 @@ impl RunState {
             Self::Running => "running",
             Self::Checking => "checking",
             Self::Aborted => "aborted",
-            Self::Judged(result) if result.headline.mark == Mark::Inconclusive => "inconclusive",
-            Self::Judged(result) => result.verdict.unwrap_or(Verdict::Unknown).name(),
+            Self::Judged(result) => result.headline.standing().name(),
             Self::Unreadable(_) => "unreadable",
         }
     }
@@ -86,22 +89,21 @@ impl RunIndex {
         &self.root
     }
 
-    /// All runs, the latest first.
-    pub(super) fn entries(&self) -> Vec<Entry> {
-        self.names().iter().filter_map(|name| self.entry(name)).collect()
+    /// Whether this is the name of a campaign or an archive in the store.
+    pub(super) fn is_campaign(&self, name: &str) -> bool {
+        ["campaign.json", "archive.json"]
+            .iter()
+            .any(|file| self.plain_file(&[name, file]).is_some())
     }
 
-    /// The names of the campaigns and archives among them.
-    pub(super) fn campaigns(&self) -> Vec<String> {
-        let is_one = |name: &String| {
-            ["campaign.json", "archive.json"]
-                .iter()
-                .any(|file| self.plain_file(&[name, file]).is_some())
-        };
-        self.names().into_iter().filter(is_one).collect()
+    /// What changes whenever the verdict of a run is written again; `None` if it has none.
+    pub(super) fn stamp(&self, name: &str) -> Option<Stamp> {
+        let about = fs::symlink_metadata(self.root.join(name).join("verdict.json")).ok()?;
+        Some((about.ino(), about.modified().ok()?, about.len()))
     }
 
-    fn names(&self) -> Vec<String> {
+    /// The names of all that the store has, the latest run first.
+    pub(super) fn names(&self) -> Vec<String> {
         let mut names: Vec<String> = fs::read_dir(&self.root)
             .into_iter()
             .flatten()
@@ -127,7 +129,10 @@ impl RunIndex {
             (_, Some(info)) => title_of(name, info),
             (_, None) => name.to_owned(),
         };
-        let configuration = workload.as_ref().map_or_default(cluster_of);
+        let answered =
+            if let RunState::Judged(result) = &state { named_database(result) } else { None };
+        let configuration =
+            answered.unwrap_or_else(|| workload.as_ref().map_or_default(cluster_of));
         // This reads the workload again, which must not be a symbolic link.
         let nodes =
             self.plain_file(&[name, "workload.toml"]).and_then(|_| Contexts::nodes_in(dir.path()));
@@ -219,6 +224,14 @@ impl Entry {
             _ => None,
         }
     }
+}
+
+/// The simulated database that the answer names after the workload. The stored workload only has its model.
+fn named_database(result: &VerdictFile) -> Option<String> {
+    let Content::Paragraph { text } = &result.facts.iter().next()?.content else { return None };
+    let cluster = text.strip_prefix(&result.workload)?.strip_prefix(": simulated ")?;
+    let cluster = cluster.split("; ").next()?;
+    VerdictFile::modelled_database(cluster).map(|_| cluster.to_owned())
 }
 
 /// The cluster of a workload. That of a database is not named after the protocol that models it.

@@ -1,18 +1,60 @@
 //! The list of runs, with filters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
 use maud::{Markup, html};
 use quorate_harness::support::time::show_duration;
 use quorate_workload::Workload;
 
-use super::index::Entry;
+use super::index::{Entry, RunIndex, Stamp};
 use super::page::{Page, badge, headline, legend};
 use super::{address_of, counted_by, encoded};
 use crate::report::fit;
 
 /// Number of runs per page.
 const PAGE_LENGTH: usize = 100;
+
+/// What the list needs of a run.
+#[derive(Debug)]
+struct Listed {
+    state: &'static str,
+    title: String,
+    configuration: String,
+    row: Markup,
+}
+
+/// The runs that had a verdict when they were last listed. Only those whose verdict has changed are read again.
+#[derive(Debug, Default)]
+pub(super) struct Judged(HashMap<String, (Stamp, Arc<Listed>)>);
+
+impl Judged {
+    /// The runs of a store, the latest first, and the names of its campaigns.
+    fn list(&mut self, index: &RunIndex) -> (Vec<Arc<Listed>>, Vec<String>) {
+        let (mut before, mut runs, mut campaigns) =
+            (std::mem::take(&mut self.0), Vec::new(), Vec::new());
+        for name in index.names() {
+            // It is taken first, so that a change while the run is read shows in the next list.
+            let stamp = index.stamp(&name);
+            let kept = before.remove(&name).filter(|(old, _)| Some(*old) == stamp);
+            let (listed, is_final) = if let Some((_, listed)) = kept {
+                (listed, true)
+            } else if let Some(entry) = index.entry(&name) {
+                let (row, is_final) = (row(&entry), entry.result().is_some());
+                let Entry { state, title, configuration, .. } = entry;
+                (Arc::new(Listed { state: state.name(), title, configuration, row }), is_final)
+            } else {
+                campaigns.extend(index.is_campaign(&name).then_some(name));
+                continue;
+            };
+            self.0.extend(
+                stamp.filter(|_| is_final).map(|stamp| (name, (stamp, Arc::clone(&listed)))),
+            );
+            runs.push(listed);
+        }
+        (runs, campaigns)
+    }
+}
 
 /// The requested filters and page. An empty filter matches all runs.
 #[derive(Debug)]
@@ -38,9 +80,9 @@ impl Filters {
         }
     }
 
-    fn wants(&self, entry: &Entry) -> bool {
+    fn wants(&self, entry: &Listed) -> bool {
         let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
-        fits(&self.verdict, entry.state.name())
+        fits(&self.verdict, entry.state)
             && fits(&self.workload, &entry.title)
             && fits(&self.configuration, &entry.configuration)
     }
@@ -52,8 +94,9 @@ impl Filters {
     }
 }
 
-pub(super) fn page(entries: &[Entry], campaigns: &[String], filters: &Filters) -> Page {
-    let wanted: Vec<&Entry> = entries.iter().filter(|entry| filters.wants(entry)).collect();
+pub(super) fn page(index: &RunIndex, judged: &mut Judged, filters: &Filters) -> Page {
+    let (entries, campaigns) = &judged.list(index);
+    let wanted: Vec<&Arc<Listed>> = entries.iter().filter(|entry| filters.wants(entry)).collect();
     let page_count = wanted.len().div_ceil(PAGE_LENGTH).max(1);
     let number = filters.page.parse::<usize>().unwrap_or(1).clamp(1, page_count);
     let shown = wanted.iter().skip((number - 1) * PAGE_LENGTH).take(PAGE_LENGTH);
@@ -64,8 +107,10 @@ pub(super) fn page(entries: &[Entry], campaigns: &[String], filters: &Filters) -
                 @for name in campaigns { li { a href={ "/campaigns/" (encoded(name)) } { (fit(name)) } } }
             } }
         }
-        @if wanted.is_empty() {
+        @if entries.is_empty() {
             section { p { "No runs found. Start one with " code { "quorate run" } "." } }
+        } @else if wanted.is_empty() {
+            section { p { "No run matches these filters. " a href="/" { "Show all runs" } } }
         } @else {
             section {
                 form action="/compare" {
@@ -77,7 +122,7 @@ pub(super) fn page(entries: &[Entry], campaigns: &[String], filters: &Filters) -
                             th { "headline" } th { "nodes" } th.number { "events" } th.number { "duration" }
                             th { "started" }
                         } }
-                        tbody { @for entry in shown { (row(entry)) } }
+                        tbody { @for entry in shown { (entry.row) } }
                     }
                 }
                 (pages(filters, number, page_count))
@@ -95,9 +140,17 @@ fn row(entry: &Entry) -> Markup {
     let is_repeated = entry.configuration == entry.title
         || entry.workload.as_ref().is_some_and(Workload::is_named_after_cluster);
     let faults = entry.workload.as_ref().map_or(String::new(), |workload| {
-        let names: Vec<&str> = workload.nemesis.iter().map(|fault| fault.kind.name).collect();
+        // The faults of a runbook are only in its result.
+        let had = entry.result().into_iter().flat_map(|result| result.evidence.faults.keys());
+        let planned = workload.nemesis.iter().map(|fault| fault.kind.name);
+        let names: Vec<&str> = if workload.runbook().is_some() {
+            had.map(AsRef::as_ref).collect()
+        } else {
+            planned.collect()
+        };
         match (&workload.script, &names[..]) {
             (Some(_), _) => "script".to_owned(),
+            (None, []) if workload.runbook().is_some() => "runbook".to_owned(),
             (None, []) => "no faults".to_owned(),
             (None, names) => names.join(", "),
         }
@@ -123,8 +176,8 @@ fn unbroken(text: &str) -> Markup {
     html! { @for part in text.split_inclusive(", ") { span.part { (part.trim_end()) } " " } }
 }
 
-fn filter_form(entries: &[Entry], filters: &Filters) -> Markup {
-    let verdicts = counted_by(entries.iter().map(|entry| entry.state.name()));
+fn filter_form(entries: &[Arc<Listed>], filters: &Filters) -> Markup {
+    let verdicts = counted_by(entries.iter().map(|entry| entry.state));
     let workloads = counted_by(entries.iter().map(|entry| entry.title.as_str()));
     let configurations = counted_by(entries.iter().map(|entry| entry.configuration.as_str()));
     html! {

@@ -44,6 +44,7 @@ use index::RunIndex;
 #[derive(Debug)]
 struct Site {
     index: RunIndex,
+    judged: Mutex<list::Judged>,
     followers: Mutex<Followers>,
 }
 
@@ -66,7 +67,10 @@ impl Serving {
         let listener = TcpListener::bind(listen)
             .await
             .with_context(|| format!("cannot listen on {listen}"))?;
-        Ok(Self { listener, site: Arc::new(Site { index, followers: Mutex::default() }) })
+        Ok(Self {
+            listener,
+            site: Arc::new(Site { index, judged: Mutex::default(), followers: Mutex::default() }),
+        })
     }
 
     /// The address that the server listens on, with the actual port.
@@ -154,10 +158,11 @@ async fn route(site: Arc<Site>, request: &Request<Incoming>) -> Answered {
 
 async fn list(site: Arc<Site>, parameters: Parameters) -> Answered {
     let filters = list::Filters::of(&parameters);
-    let page =
-        blocking(move || Ok(list::page(&site.index.entries(), &site.index.campaigns(), &filters)))
-            .await?;
-    Ok(page_answer(&page))
+    let page = blocking(move || {
+        let mut judged = site.judged.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(list::page(&site.index, &mut judged, &filters))
+    });
+    Ok(page_answer(&page.await?))
 }
 
 /// The page of the campaign or archive with this name in the store, or of the store itself.
@@ -165,7 +170,7 @@ async fn nights(site: Arc<Site>, name: Option<String>) -> Answered {
     let page = blocking(move || {
         let dir = match &name {
             None => site.index.root().to_owned(),
-            Some(name) if site.index.campaigns().contains(name) => site.index.root().join(name),
+            Some(name) if site.index.is_campaign(name) => site.index.root().join(name),
             Some(_) => return Err(missing("there is no such campaign")),
         };
         let trend = Trend::read(&[&dir]);
@@ -181,6 +186,7 @@ async fn nights(site: Arc<Site>, name: Option<String>) -> Answered {
         };
         Ok(trend_page(
             &trend.map_err(|error| (StatusCode::CONFLICT, format!("{error:#}")))?,
+            &dir.join(FINDINGS),
             &report,
         ))
     });
@@ -208,10 +214,14 @@ async fn live(site: Arc<Site>, name: String) -> Answered {
 async fn compare(site: Arc<Site>, parameters: Parameters) -> Answered {
     let names: Vec<String> =
         parameters.into_iter().filter(|(name, _)| name == "run").map(|(_, run)| run).collect();
-    let [left, right] = <[String; 2]>::try_from(names).map_err(|names| {
-        let found = names.len();
-        (StatusCode::BAD_REQUEST, format!("{found} runs are selected; expected two to compare"))
-    })?;
+    let [left, right] = match <[String; 2]>::try_from(names) {
+        Ok(both) => both,
+        Err(names) => {
+            let mut answer = page_answer(&compare::refusal(names.len()));
+            *answer.status_mut() = StatusCode::BAD_REQUEST;
+            return Ok(answer);
+        }
+    };
     let page = blocking(move || {
         let entry = |name: &str| {
             site.index.entry(name).ok_or_else(|| missing("one of the runs does not exist"))

@@ -1,7 +1,6 @@
 //! The common parts of all pages. `maud` escapes all text, and `fit` makes it safe for display.
 
 use maud::{Markup, PreEscaped, html};
-use quorate_run::judge::Mark;
 
 use super::index::{Entry, RunState};
 use crate::report::{Head, STYLE, fingerprint, fit};
@@ -61,33 +60,25 @@ pub(super) fn way_back() -> Markup {
 pub(super) fn badge(state: &RunState) -> Markup {
     let (mood, sign) = match state {
         RunState::Judged(result) => {
-            let headline = &result.headline;
-            let mood = match (headline.exit_code(), headline.mark) {
-                (0, Mark::Holds) => "good",
-                (1, _) => "bad",
-                _ => "open",
-            };
-            (mood, headline.mark.sign())
+            (result.headline.standing().tone(), result.headline.mark.sign())
         }
         RunState::Running | RunState::Checking => ("live", '…'),
         RunState::Aborted => ("open", '?'),
-        RunState::Unreadable(_) => ("bad", '!'),
+        RunState::Unreadable(_) => ("open", '!'),
     };
-    // The verdict is about linearizability, and a run may be held to less or to more.
-    let name = match (sign, state.name()) {
-        ('✓', "invalid" | "unknown") => "passed",
-        ('✗', "valid" | "unknown") => "failed",
-        (_, name) => name,
-    };
-    html! { span class={ "badge " (mood) } { span aria-hidden="true" { (sign) } " " (name) } }
+    html! { span class={ "badge " (mood) } { span aria-hidden="true" { (sign) } " " (state.name()) } }
 }
 
 /// What the colours of the badges mean.
 pub(super) fn legend() -> Markup {
     let moods = [
         ("good", "green", "The run passed."),
-        ("open", "amber", "The run has a violation that was expected, or has no verdict."),
-        ("bad", "red", "The run did not end as expected, or cannot be read."),
+        (
+            "open",
+            "amber",
+            "The run has a violation that was expected, or has no verdict that can be read.",
+        ),
+        ("bad", "red", "The run did not end as expected."),
     ];
     html! { ul.legend { @for (mood, colour, text) in moods { li { span class={ "badge " (mood) } { (colour) } " " (text) } } } }
 }

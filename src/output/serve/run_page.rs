@@ -37,7 +37,7 @@ pub(super) fn page(entry: &Entry, files: &[(String, u64)]) -> Page {
             h2 { "Files" }
             table { tbody {
                 @for (path, size) in files {
-                    tr { td { a href={ (address) "/files/" (encoded_path(path)) } { (fit(path)) } }
+                    tr { td { a href={ (address) "/files/" (encoded_path(path)) } download[path == "history.jsonl"] { (fit(path)) } }
                         td.number { (bytes(*size)) } }
                 }
             } }

@@ -25,6 +25,17 @@ fn shown(text: &str) -> String {
     in_users_words(&escape::line(text)).into_owned()
 }
 
+/// A text, with what stands in backticks as code.
+fn prose(text: &str) -> Markup {
+    let text = shown(text);
+    let parts: Vec<&str> = text.split('`').collect();
+    html! {
+        @if parts.len().is_multiple_of(2) { (text) } @else {
+            @for (place, part) in parts.iter().enumerate() { @if place.is_multiple_of(2) { (part) } @else { code { (part) } } }
+        }
+    }
+}
+
 fn item(content: &Content) -> Markup {
     let tone = |mark: &Mark| match mark {
         Mark::Holds => "good",
@@ -32,14 +43,14 @@ fn item(content: &Content) -> Markup {
         Mark::Inconclusive => "open",
     };
     html! { @match content {
-        Content::Paragraph { text } | Content::Entry { text, .. } | Content::Link { text, .. } => p { (shown(text)) }
+        Content::Paragraph { text } | Content::Entry { text, .. } | Content::Link { text, .. } => p { (prose(text)) }
         Content::Heading { text } => p { strong { (shown(text)) } }
-        Content::Requirement { mark, text } => p { b class=(tone(mark)) { (mark.sign()) } " " (shown(text)) }
+        Content::Requirement { mark, text } => p { b class=(tone(mark)) { (mark.sign()) } " " (prose(text)) }
         Content::Code { text, .. } => p { code { (escape::line(text)) } }
         Content::Proof { title, timeline, sentences } => {
             @if !title.is_empty() { p { strong { (shown(title)) } } }
             @if !timeline.is_empty() { pre tabindex="0" { (escape::terminal(timeline)) } }
-            p { (shown(&sentences.join(" "))) }
+            p { (prose(&sentences.join(" "))) }
         }
         Content::Table { rows } | Content::Grid { rows, .. } => div.rows tabindex="0" { table {
             @if has_header(rows) {

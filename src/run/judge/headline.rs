@@ -36,6 +36,36 @@ impl Mark {
     }
 }
 
+/// How a result stands. Every page takes its name and its colour from this.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Standing {
+    Passed,
+    /// A violation that was expected.
+    Expected,
+    Failed,
+    Inconclusive,
+}
+
+impl Standing {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Expected => "expected",
+            Self::Failed => "failed",
+            Self::Inconclusive => "inconclusive",
+        }
+    }
+
+    /// The class that colours it: green, amber or red.
+    pub fn tone(self) -> &'static str {
+        match self {
+            Self::Passed => "good",
+            Self::Expected | Self::Inconclusive => "open",
+            Self::Failed => "bad",
+        }
+    }
+}
+
 /// The result in one line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Headline {
@@ -92,6 +122,15 @@ impl Headline {
     /// Whether the result was expected; `None` if inconclusive.
     pub fn met(&self) -> Option<bool> {
         (self.mark != Mark::Inconclusive).then_some(self.as_expected)
+    }
+
+    pub fn standing(&self) -> Standing {
+        match (self.mark, self.as_expected) {
+            (Mark::Inconclusive, _) => Standing::Inconclusive,
+            (_, false) => Standing::Failed,
+            (Mark::Holds, true) => Standing::Passed,
+            (Mark::Violated, true) => Standing::Expected,
+        }
     }
 
     /// The exit code: 0 as expected, 1 not as expected, 2 inconclusive.

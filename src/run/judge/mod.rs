@@ -71,7 +71,7 @@ pub use examine::{combined, examine, examine_model};
 pub use findings::Grounds;
 pub use found::NODE_FAILURE;
 pub use guarantee::{OUT_OF_BUDGET, in_words};
-pub use headline::{Headline, Mark, NO_FAULTS};
+pub use headline::{Headline, Mark, NO_FAULTS, Standing};
 pub use hierarchy::{Hierarchy, Row};
 pub use history::{CheckedProperty, named_anomalies, untested};
 pub(crate) use objects::try_model;

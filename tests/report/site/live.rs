@@ -82,7 +82,7 @@ mod slow {
         assert!(status()["begun"].as_u64() > Some(begun), "{}", status());
         assert!(site.get("/").text().contains("running"));
         growing.judge();
-        assert_eq!(status(), json!({ "state": "valid", "live": false }));
+        assert_eq!(status(), json!({ "state": "passed", "live": false }));
     }
 
     #[test]

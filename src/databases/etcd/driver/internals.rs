@@ -35,6 +35,15 @@ const PUBLISHED: &str = "published local member";
 
 const KNOWN_BUGS: &[KnownBug] = &[
     KnownBug {
+        name: "a bug of etcd that has not been filed",
+        about: "a member that loses power just after a snapshot restarts with its old data",
+        url: "examples/etcd-snapshot-power/README.md, which `quorate init --examples` writes",
+        versions: [&[3, 5], &[]],
+        nodes_max: u16::MAX,
+        is_crash: false,
+        logged: &["closed old backend file", "(nemesis) crash * with a power failure"],
+    },
+    KnownBug {
         name: "etcd #17780",
         about: "a kill during a compaction lowers the revision",
         url: "https://github.com/etcd-io/etcd/issues/17780",

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use quorate_compare::verdict::{Grid, GridCell, Of, READS, WRITES};
 use quorate_compare::{Point, Scenario, Standing};
 
+use super::choice::ChoiceReport;
 use super::{ComparisonReport, margin, millis_in_table, percent_in_table, shown};
 use crate::report::ranking::spread_of_zones;
 
@@ -205,6 +206,7 @@ impl ComparisonReport<'_> {
             self.timed(self.results.first(scenario)).into_iter().filter_map(Point::wait).collect();
         let least = waits.iter().copied().fold(f64::MAX, f64::min).max(1.0);
         let range = waits.iter().map(|wait| wait / least).fold(HEAT_RANGE_LEAST, f64::max);
+        let choice = ChoiceReport(self.choice());
         let cell = |grid: &Grid, read: usize, write: usize| {
             let Some(cell) = grid.cell(read, write) else { return html! { td {} } };
             let (point, [above, left], is_chosen) = (
@@ -216,7 +218,9 @@ impl ComparisonReport<'_> {
             let row = self.row(point);
             let is_violated =
                 self.standing(&self.results.of(cell.row, scenario)) == Standing::Violated;
-            let tone = match (row.is_strong(row.guarantee(scenario)) && !is_violated, failures) {
+            let is_durable = self.safety(point, &choice).is_some_and(|safety| safety.is_durable);
+            let is_safe = row.is_strong(row.guarantee(scenario)) && is_durable && !is_violated;
+            let tone = match (is_safe, failures) {
                 (false, _) => "bad",
                 (true, 0) => "open",
                 (true, _) => "good",
@@ -234,6 +238,7 @@ impl ComparisonReport<'_> {
                         div { (stale) " stale" }
                     } @else { div { "not modelled" } }
                     div { "survives " (failures) }
+                    @if !is_durable { div { "not durable" } }
                     @for trouble in troubles { div { b { (trouble) } } }
                     @if is_chosen { div { b { "recommended" } } }
                 }
@@ -252,7 +257,7 @@ impl ComparisonReport<'_> {
                         } }
                     }
                 }
-                p.note { "Each cell has the median latencies in ms, the share of stale reads, and the number of failed nodes that it survives. In a red cell, reads can miss acknowledged writes. A green cell is safe, and a yellow one is safe but stops at the first failure. A longer bar is slower. R + W > N below the blue line." (self.range_of_zones()) }
+                p.note { "Each cell has the median latencies in ms, the share of stale reads, and the number of failed nodes that it survives. In a red cell, acknowledged writes can be lost, or reads can miss them. A green cell is safe, and a yellow one is safe but stops at the first failure. A longer bar is slower. R + W > N below the blue line." (self.range_of_zones()) }
             }
         }
     }

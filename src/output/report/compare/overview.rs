@@ -113,13 +113,16 @@ impl ComparisonReport<'_> {
             .collect()
     }
 
+    /// What holds for the row of a point, as the recommendation has judged it.
+    pub(super) fn safety(&self, point: &Point, choice: &ChoiceReport<'_>) -> Option<Safety> {
+        let judged = choice.of(point.row).map(|placed| placed.entry.safety);
+        judged.or_else(|| self.row(point).answer.as_deref().map(Safety::of))
+    }
+
     /// What stands in the [`COLUMNS`].
     fn cells(&self, point: &Point, choice: &ChoiceReport<'_>) -> [String; 6] {
         let (row, seen) = (self.row(point), &point.measured.all);
-        let safety = choice
-            .of(point.row)
-            .map(|placed| placed.entry.safety)
-            .or_else(|| row.answer.as_deref().map(Safety::of));
+        let safety = self.safety(point, choice);
         let share =
             |share: Option<f64>| shown(share.filter(|_| row.untimed.is_none()), percent_in_table);
         [

@@ -111,7 +111,7 @@ impl Contexts {
     ) -> Self {
         let nodes = nodes::of_directory(dir, trace.node_names());
         if !dir.join(MERGED_LOG).is_file() {
-            return Self { nodes, ..Self::default() };
+            return Self { nodes, links: links(dir, base), ..Self::default() };
         }
         let violations = result.violations.iter().take(CONTEXTS_MAX).enumerate();
         let mut all: Vec<Context> = violations

@@ -24,6 +24,25 @@ function atWorst(down, classes) {
   return new Set(classes.flatMap((nodes) => nodes.slice(0, nodes.filter((node) => down.has(node)).length)));
 }
 
+/**
+ * The nodes that a formula names.
+ * @param {any} formula
+ * @returns {number[]}
+ */
+const nodesOf = (formula) => (typeof formula === "number" ? [formula] : formula.slice(1).flatMap((/** @type {any[]} */ [, part]) => nodesOf(part)));
+
+/**
+ * The replicas of a key that fares as badly as `atWorst` assumes.
+ * @param {any} formula
+ * @param {Set<number>} down
+ * @param {number[][]} classes
+ */
+function unluckyKey(formula, down, classes) {
+  const named = new Set(nodesOf(formula));
+  const downFirst = (/** @type {number[]} */ nodes) => nodes.toSorted((one, other) => Number(down.has(other)) - Number(down.has(one)));
+  return classes.flatMap((nodes) => downFirst(nodes).filter((_, place) => named.has(nodes[place])));
+}
+
 /** @param {string[]} names */
 function abridged(names) {
   const distinct = [...new Set(names)].filter(Boolean);
@@ -49,6 +68,7 @@ function start(main) {
   function failing(index) {
     const datasets = [];
     const regions = [];
+    let keys = "";
     for (const kind of kinds) {
       const gone = atWorst(down, kind.classes);
       const fails = (/** @type {any[]} */ rules) =>
@@ -56,11 +76,14 @@ function start(main) {
       for (const clients of kind.clients.filter((/** @type {any} */ clients) => clients.rules.some(fails))) {
         datasets.push(...kind.names);
         regions.push(clients.region);
+        const replicas = unluckyKey(clients.rules.find(fails)[index], down, kind.classes).toSorted((one, other) => one - other);
+        const isOnSome = replicas.length > 0 && replicas.length < kind.classes.flat().length;
+        if (isOnSome && down.size < cluster.names.length) keys ||= ` for some keys, such as one on ${replicas.map((node) => cluster.names[node]).join(", ")}`;
       }
     }
     if (regions.length === 0) return null;
     const [where, what] = [index === 2 ? "" : abridged(regions), abridged(datasets)];
-    return (where && ` for clients in ${where}`) + (what && ` (${what})`);
+    return (where && ` for clients in ${where}`) + (what && ` (${what})`) + (keys && (where ? `,${keys}` : keys));
   }
 
   /** @param {string} id @param {string} tone @param {string} text */

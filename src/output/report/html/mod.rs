@@ -206,6 +206,8 @@ fn document(subject: &Subject, limit: usize) -> Json {
         "version": VERSION,
         "title": fit(title),
         "origin": origin.iter().map(|(name, text)| json!([name, fit(text)])).collect::<Vec<_>>(),
+        "tone": result.headline.standing().tone(),
+        "sign": result.headline.mark.sign(),
         "cluster": result.cluster(),
         "caveats": labelled(&result.caveats),
         "result": shown_result(result, certificate),

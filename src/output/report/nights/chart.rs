@@ -124,7 +124,9 @@ impl Columns<'_> {
         };
         let states: Vec<_> = self.each().map(|(left, night)| (left, state(night))).collect();
         html! {
-            text x="0" y=(top + 17) { (prefix) "guarantee" }
+            // A narrow band cuts its text.
+            @let latest = workload.strongest_guarantee().unwrap_or_default();
+            text x="0" y=(top + 17) { (shortened(&format!("{prefix}guarantee: {}", fit(latest)), LABEL_CHARS_MAX)) }
             @for stretch in states.chunk_by(|one, next| one.1 == next.1) {
                 @if let (left, Some((guarantee, is_weaker))) = &stretch[0] {
                     @let width = stretch.len() * self.width;
@@ -215,6 +217,14 @@ fn workload_rows(columns: &Columns<'_>, mut top: usize) -> (Vec<Markup>, usize) 
     (rows, top)
 }
 
+/// The day of a night, or its time if the night before it began on that day, too.
+fn date(nights: &[Night], place: usize, step: usize) -> &str {
+    let about = &nights[place].about;
+    let is_same_day =
+        place.checked_sub(step).is_some_and(|before| nights[before].about.day() == about.day());
+    about.started.get(if is_same_day { 11..16 } else { 5..10 }).unwrap_or_default()
+}
+
 pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
     let nights = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let ids = &ids[..ids.len().min(FINDINGS_MAX)];
@@ -243,7 +253,7 @@ pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
             text x="0" y=(ROW + 17) { "result" }
             @for (place, (left, night)) in columns.each().enumerate() {
                 @if (nights.len() - 1 - place).is_multiple_of(every) {
-                    text.tick x=(left + width / 2) y="16" text-anchor="middle" { (night.about.day().get(5..).unwrap_or_default()) }
+                    text.tick x=(left + width / 2) y="16" text-anchor="middle" { (date(nights, place, every)) }
                 }
                 g class=(tone(&night.headline)) {
                     title { (night.about.day()) ", " (runs(night.runs())) ": " (night.headline.text) }

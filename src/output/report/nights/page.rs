@@ -7,6 +7,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use maud::{Markup, html};
 use quorate_campaigns::nights::{Finding, Night, Saved, Sightings, Trend, sightings};
 use quorate_campaigns::torture::grouped;
+use quorate_harness::support::escape::shell_path;
 use quorate_harness::support::time::{SECOND, show_duration};
 use quorate_run::answer::Content;
 use quorate_run::judge::Headline;
@@ -36,7 +37,7 @@ pub(crate) fn trend_policy() -> String {
 
 /// The class that colours a result.
 pub(in crate::report) fn tone(headline: &Headline) -> &'static str {
-    ["good", "bad", "open"][usize::from(headline.exit_code())]
+    headline.standing().tone()
 }
 
 /// A page in this style.
@@ -53,8 +54,8 @@ struct Row<'a> {
     seen: Option<Sightings<'a>>,
 }
 
-/// `report` gives the link to the report of a finding, if it has one.
-pub fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> String {
+/// `folder` has the saved findings, as a command names it. `report` gives the link to the report of a finding, if it has one.
+pub fn trend_page(trend: &Trend, folder: &Path, report: &dyn Fn(&str) -> Option<String>) -> String {
     let Trend { nights, saved } = trend;
     let Some(last) = nights.last() else {
         return document("nights", &html! { header { h1 { "No nights yet" } } });
@@ -85,11 +86,12 @@ pub fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> Str
                         li { span.swatch.allowed {} "anomaly that the guarantee allows" }
                     }
                 }
+                p.note { "A run may end at its first violation. So a night that fails can cover less, and lack figures." }
             }
         }
         section { h2 { @if nights.len() > 1 { "The latest night" } @else { "The campaign" } } (facts(last)) }
         @if nights.len() > 1 { section { h2 { "Nights" } (table(nights)) } }
-        @for row in sighted() { (details(row.finding, saved.get(&row.finding.id), report(&row.finding.id))) }
+        @for row in sighted() { (details(row.finding, saved.get(&row.finding.id), folder, report(&row.finding.id))) }
     };
     document(if nights.len() > 1 { "nights" } else { "campaign" }, &body)
 }
@@ -268,7 +270,12 @@ fn without_times(counterexample: &str) -> String {
 }
 
 /// The counterexample of a finding, and how to reproduce it.
-fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> Markup {
+fn details(
+    finding: &Finding,
+    saved: Option<&Saved>,
+    folder: &Path,
+    report: Option<String>,
+) -> Markup {
     let picture = |saved: &Saved| {
         let workload =
             File::parse(Path::new(""), &saved.workload).and_then(|file| file.resolve()).ok()?;
@@ -288,7 +295,7 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
                 @if let Some(picture) = picture {
                     div.wide { img src={ "data:image/svg+xml;base64," (picture) } alt="The messages between the nodes over time"; }
                 }
-                p { "Test it with " code { "quorate regress findings/" (fit(&finding.id)) ".toml" } "." }
+                p { "Test it with " code { "quorate regress " (shell_path(folder.join(format!("{}.toml", finding.id)))) } "." }
                 details { summary { "The workload that reproduces it" } pre tabindex="0" { (fit_lines(&saved.workload)) } }
             } @else {
                 p { "No reproduction is saved." }
@@ -330,7 +337,7 @@ mod tests {
         let mut trend =
             Trend { nights: vec![night(1, None), night(2, None)], saved: BTreeMap::new() };
         trend.nights[0].allowed.insert("w.stale-read".to_owned(), 3);
-        let page = trend_page(&trend, &|_| None);
+        let page = trend_page(&trend, Path::new("findings"), &|_| None);
         assert_eq!(page.matches("<path class=\"allowed\"").count(), 1, "{page}");
         assert!(page.contains("allowed by the guarantee: w.stale-read in 3 runs"), "{page}");
     }

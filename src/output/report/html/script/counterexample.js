@@ -103,13 +103,32 @@ function renderBarLegend(ops, cited) {
   );
 }
 
+const FAULTS_NAMED_MAX = 5;
+
+/** The faults from the first of these operations to the last, in words. */
+function renderFaultsInForce(report, ops, cited) {
+  if (!cited.length || !report.faults.length) return null;
+  const [from, to] = [Math.min(...cited.map((op) => ops.from[op])), Math.max(...cited.map(ops.endOf))];
+  const named = (fault) => {
+    const time = fault.from === fault.to ? `at ${showTime(report, fault.from)}` : `from ${showTime(report, fault.from)} to ${showTime(report, fault.to)}`;
+    return `${fault.kind}${fault.targets ? ` (${fault.targets})` : ""} ${time}`;
+  };
+  const met = report.faults.filter((fault) => fault.from <= to && fault.to >= from);
+  const last = report.faults.findLast((fault) => fault.to < from);
+  const more = met.length > FAULTS_NAMED_MAX ? `, and ${met.length - FAULTS_NAMED_MAX} before these` : "";
+  const text = met.length
+    ? `Faults during or between these operations: ${met.slice(-FAULTS_NAMED_MAX).map(named).join("; ")}${more}.`
+    : `No fault was in force during these operations. ${last ? `The last before them was ${named(last)}.` : "They came before the first fault."}`;
+  return element("p", { class: "in-force" }, text);
+}
+
 /** A violation with its picture and argument. */
 function renderStory(report, ops, proofs, violation, index) {
   const cited = proofs[violation.proof]?.steps ?? [];
   const picture = cited.length
     ? element("div", { class: "picture", tabindex: 0, role: "group", "aria-label": "The operations over time" }, drawCounterexample(report, ops, cited))
     : element("pre", { class: "picture", tabindex: 0 }, violation.timeline);
-  const story = violation.story.map((line) => element("li", {}, line));
+  const story = violation.story.map((line) => element("li", {}, ...withCode(line)));
   const figure = element(
     "figure",
     {},
@@ -117,6 +136,7 @@ function renderStory(report, ops, proofs, violation, index) {
     renderQuorums(ops, cited, violation.story),
     element("div", { class: "beside" }, picture, element("figcaption", {}, element("ol", { class: "story" }, ...story))),
     renderBarLegend(ops, cited),
+    renderFaultsInForce(report, ops, cited),
     element("p", { class: "note" }, "Invocations and completions are in their real order, but the time axis is not to scale."),
     renderSpaceTime(violation.proof),
     copyOf(`context-${index}`),

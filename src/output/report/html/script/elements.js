@@ -18,6 +18,9 @@ function svg(name, attributes = {}, ...children) {
   return append(document.createElementNS(SVG, name), attributes, children);
 }
 
+/** A text, with what stands in backticks as code. */
+const withCode = (text) => text.split(/`([^`]+)`/).map((part, place) => (place % 2 ? element("code", {}, part) : part));
+
 function section(id, title, ...children) {
   const heading = element("h2", { id: `${id}-title` }, title);
   return element("section", { id, "aria-labelledby": `${id}-title` }, heading, ...children);
@@ -60,7 +63,9 @@ function showDuration(ns) {
 /** A time of the run. */
 function showTime(report, time) {
   if (report.clock !== "ns") return `event ${time}`;
-  return Math.abs(time) < 1e9 ? `${(time / 1e6).toFixed(3)} ms` : `${(time / 1e9).toFixed(6)} s`;
+  // The argument of a counterexample cuts its times in the same way.
+  const micros = Math.trunc(time / 1e3);
+  return Math.abs(time) < 1e9 ? `${(micros / 1e3).toFixed(3)} ms` : `${(micros / 1e6).toFixed(6)} s`;
 }
 
 function showSpan(report, span) {

@@ -49,7 +49,10 @@ function walk(stepper, by) {
   if (!proof?.steps.length) return showChosen(stepper, MISSING);
   stepper.step = Math.min(Math.max(stepper.step + by, 0), proof.steps.length - 1);
   const op = proof.steps[stepper.step];
-  reveal(timeline, op);
+  // All of a counterexample stays in view, however short its operations are.
+  const isInView = timeline.ops.from[op] >= timeline.view.from && timeline.ops.endOf(op) <= timeline.view.to;
+  if (proof.verdict !== "invalid") reveal(timeline, op);
+  else if (!isInView) fitSteps(timeline, proof.steps);
   choose(timeline, op);
 }
 
@@ -67,12 +70,21 @@ function showChosen(stepper, op) {
   place.textContent = isStep ? `step ${(stepper.step + 1).toLocaleString("en")} of ${proof.steps.length.toLocaleString("en")}` : "";
   if (op === MISSING) return detail.replaceChildren(element("p", {}, undecided(proof)));
   const lines = sentences(timeline, op).map((line) => element("p", {}, line));
-  const aside = isStep ? "" : "Not part of the proof: it failed, or may never have taken effect.";
+  const aside = isStep ? "" : whyNoStep(timeline, op);
   detail.replaceChildren(
     element("div", { class: "operation" }, ...lines, element("p", { class: "note" }, aside)),
     ...(isStep ? [stepsAround(stepper, proof)] : []),
   );
   redraw(timeline);
+}
+
+/** Why no proof has this operation. */
+function whyNoStep({ ops, proofs }, op) {
+  if (ops.outcomeOf(op) === "fail") return "Not part of the proof, since it failed.";
+  const own = proofs.find(({ key }) => key === ops.text(ops.key[op])) ?? (proofs.length === 1 ? proofs[0] : null);
+  if (own?.verdict === "invalid") return "Not part of the counterexample.";
+  if (own?.verdict === "valid" && ops.outcomeOf(op) === "info") return "Not part of the proof: it may never have taken effect.";
+  return "Not part of a proof.";
 }
 
 const undecided = (proof) =>

@@ -1,14 +1,5 @@
 // The headline, and the facts that support it.
 
-const SIGNS = { holds: "✓", violated: "✗", inconclusive: "?" };
-
-/** The class that sets the color of the headline. */
-function mood({ mark, as_expected: asExpected }) {
-  if (mark === "inconclusive") return "open";
-  if (!asExpected) return "bad";
-  return mark === "holds" ? "good" : "open";
-}
-
 function verdictSentence({ verdict, evidence, violations, violation_count: broken = violations.length }, isQueue) {
   const keys = counted(evidence.keys, "key");
   if (isQueue) {
@@ -21,18 +12,25 @@ function verdictSentence({ verdict, evidence, violations, violation_count: broke
   return `The check ran out of budget before it had decided all of ${keys}.`;
 }
 
+/** Links to the run and to the list, if `quorate serve` shows this page. */
+function renderWayBack() {
+  const run = location.protocol.startsWith("http") && location.pathname.match(/^(\/runs\/[^/]+)\/files\/report\.html$/)?.[1];
+  return run ? element("p", { id: "way" }, element("a", { href: "/" }, "‹ All runs"), " · ", element("a", { href: run }, "This run")) : null;
+}
+
 function renderVerdict(report) {
   const { result } = report;
   const { headline } = result;
   const nodes = report.nodes && element("span", { class: "nodes" }, report.nodes);
   return element(
     "header",
-    { id: "verdict", class: mood(headline) },
+    { id: "verdict", class: report.tone },
+    renderWayBack(),
     element("p", { class: "title" }, ...(result.facts ? [nodes] : [element("strong", {}, report.title), nodes, report.cluster])),
     element(
       "h1",
       {},
-      element("span", { class: "sign", "aria-hidden": "true" }, SIGNS[headline.mark]),
+      element("span", { class: "sign", "aria-hidden": "true" }, report.sign),
       element("span", {}, headline.text),
     ),
     copyOf("answer"),
@@ -44,13 +42,13 @@ const renderFacts = (report) => element("dl", { class: "facts" }, ...facts(repor
 /** The counterexample to a guarantee weaker than linearizability. */
 function renderBreach({ result: { breach } }) {
   if (!breach) return null;
-  const story = breach.story.map((line) => element("li", {}, line));
+  const story = breach.story.map((line) => element("li", {}, ...withCode(line)));
   return section("breach", breach.title, element("ol", { class: "story" }, ...story), element("pre", {}, breach.timeline));
 }
 
 const fact = ([name, ...texts]) => [
   element("dt", {}, name),
-  element("dd", {}, ...texts.map((text) => element("p", {}, text))),
+  element("dd", {}, ...texts.map((text) => element("p", {}, ...withCode(text ?? "")))),
 ];
 
 function facts(report) {
