@@ -27,7 +27,9 @@ fn regenerating_a_report_gives_the_same_file() {
     // The page contains the path of the run as given on the command line.
     let store = run.strip_prefix(reports.path("")).expect("it is in there").display().to_string();
     assert_eq!(reports.quorate(&format!("report {store} -o again.html")), 0);
-    assert_eq!(made, fs::read_to_string(reports.path("again.html")).expect("there is another"));
+    let again = fs::read_to_string(reports.path("again.html")).expect("there is another");
+    // Its links lead from its own place to the files of the run.
+    assert!(made == again.replace(&format!("href=\"{store}/"), "href=\"") && made != again);
 }
 
 #[test]

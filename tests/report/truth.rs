@@ -82,7 +82,7 @@ mod slow {
             let runs = RUNS.map(|(options, _, _, code)| run(&reports, options, code));
             let site = Site::of(&reports, "my store");
             for (_, name, tone, _) in RUNS {
-                browser.visit(&site.url(&format!("/?verdict={name}")));
+                browser.visit(&site.url(&format!("/?result={name}")));
                 let rows = browser.value(
                     "[...document.querySelectorAll('.runs tbody tr')].map(row => [row.querySelector('input').value, \
                      row.querySelector('.badge').className, row.cells[4].textContent]).sort()",
@@ -96,10 +96,10 @@ mod slow {
                 expected.sort_by_key(ToString::to_string);
                 assert_eq!(rows, json!(expected));
             }
-            browser.visit(&site.url("/?verdict=expected"));
+            browser.visit(&site.url("/?result=expected"));
             let row = browser.text(".runs tbody");
             assert!(row.contains("cassandra RF 3") && row.contains("partition, replace"), "{row}");
-            browser.visit(&site.url("/?verdict=expected&workload=hard"));
+            browser.visit(&site.url("/?result=expected&workload=hard"));
             assert!(browser.text("section").contains("No run matches"));
             for ((_, name, tone, _), (run, headline)) in RUNS.iter().zip(&runs) {
                 browser.visit(&site.url(&format!("/runs/{run}/files/report.html")));
@@ -169,13 +169,13 @@ mod slow {
             let reports = Reports::new();
             for name in ["store.py", "model.py", "store.toml"] {
                 let text = fs::read_to_string(project(&format!("examples/own-model/{name}")));
-                let text =
-                    text.expect("it is readable").replace("exec python3", "FLAWED=1 exec python3");
-                let text =
-                    text.replace("port = 8000", "port = 8000\nleader_log = 'restored a snapshot'");
+                let text = text
+                    .expect("it is readable")
+                    .replace("exec python3", "echo leading; FLAWED=1 exec python3");
+                let text = text.replace("port = 8000", "port = 8000\nleader_log = 'leading'");
                 fs::write(reports.path(name), text).expect("it is writable");
             }
-            let (run, headline) = run(&reports, "store.toml --seed 1", 1);
+            let (run, headline) = run(&reports, "store.toml --seed 1 --start-timeout 20s", 1);
             browser.open(&reports.path(&format!("my store/{run}/report.html")));
             assert_headline(browser, &headline, "bad");
             let context = browser.text(".context");

@@ -270,12 +270,18 @@ impl Search<'_> {
         };
         let results = start_each(&planned, live.jobs, &work, &|_| !live.cancel.is_requested());
         self.round = begun.elapsed() / (planned.len() as u64).div_ceil(self.jobs()) as u32;
+        let is_hopeless = self.runs == 0 && results.iter().flatten().all(Result::is_err);
         let mut all: Vec<Option<Shown>> = vec![None; workloads.len()];
         let mut repeats = vec![Repeats::default(); workloads.len()];
         for (result, (place, dir)) in results.into_iter().zip(planned) {
-            let run = result.transpose()?.flatten();
-            repeats[place].runs += u64::from(run.is_some());
-            self.runs += u64::from(run.is_some());
+            // Another bug may keep a cluster from starting. That run has missed the finding, and the search goes on.
+            let has_ended = matches!(result, Some(Ok(Some(_)) | Err(_)));
+            let run = match result.transpose() {
+                Err(error) if is_hopeless => return Err(error),
+                run => run.ok().flatten().flatten(),
+            };
+            repeats[place].runs += u64::from(has_ended);
+            self.runs += u64::from(has_ended);
             let found = run.and_then(|run| self.finding_in(&run, workloads[place]));
             repeats[place].failures += u64::from(found.is_some());
             match found.filter(|_| all[place].is_none()) {

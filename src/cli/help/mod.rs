@@ -49,7 +49,7 @@ const SUBJECTS: [(&str, &str); 21] = [
     ("Questions about a database", "restart change"),
     (
         "History",
-        "model format field initial failed_cas nil_read allow_internal_anomalies version_order key_order \
+        "model model_command format field initial failed_cas nil_read allow_internal_anomalies version_order key_order \
          stream not_found no_answer rejected answered merge separately",
     ),
     (

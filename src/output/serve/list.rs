@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use maud::{Markup, html};
+use quorate_checker::Verdict;
 use quorate_harness::support::time::show_duration;
 use quorate_workload::Workload;
 
@@ -19,6 +20,8 @@ const PAGE_LENGTH: usize = 100;
 #[derive(Debug)]
 struct Listed {
     state: &'static str,
+    /// Whether its history is linearizable, which a run need not be to pass. A run without a verdict has its state.
+    verdict: &'static str,
     title: String,
     configuration: String,
     row: Markup,
@@ -41,8 +44,13 @@ impl Judged {
                 (listed, true)
             } else if let Some(entry) = index.entry(&name) {
                 let (row, is_final) = (row(&entry), entry.result().is_some());
+                let verdict = entry.result().and_then(|result| result.verdict);
+                let verdict = verdict.map_or(entry.state.name(), Verdict::name);
                 let Entry { state, title, configuration, .. } = entry;
-                (Arc::new(Listed { state: state.name(), title, configuration, row }), is_final)
+                (
+                    Arc::new(Listed { state: state.name(), verdict, title, configuration, row }),
+                    is_final,
+                )
             } else {
                 campaigns.extend(index.is_campaign(&name).then_some(name));
                 continue;
@@ -59,6 +67,7 @@ impl Judged {
 /// The requested filters and page. An empty filter matches all runs.
 #[derive(Debug)]
 pub(super) struct Filters {
+    result: String,
     verdict: String,
     workload: String,
     configuration: String,
@@ -73,6 +82,7 @@ impl Filters {
             found.map_or_default(|(_, value)| value.clone())
         };
         Self {
+            result: value("result"),
             verdict: value("verdict"),
             workload: value("workload"),
             configuration: value("configuration"),
@@ -82,15 +92,19 @@ impl Filters {
 
     fn wants(&self, entry: &Listed) -> bool {
         let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
-        fits(&self.verdict, entry.state)
+        fits(&self.result, entry.state)
+            && fits(&self.verdict, entry.verdict)
             && fits(&self.workload, &entry.title)
             && fits(&self.configuration, &entry.configuration)
     }
 
     fn address(&self, page: usize) -> String {
-        let [verdict, workload, configuration] =
-            [&self.verdict, &self.workload, &self.configuration].map(|text| encoded(text));
-        format!("/?verdict={verdict}&workload={workload}&configuration={configuration}&page={page}")
+        let [result, verdict, workload, configuration] =
+            [&self.result, &self.verdict, &self.workload, &self.configuration]
+                .map(|text| encoded(text));
+        format!(
+            "/?result={result}&verdict={verdict}&workload={workload}&configuration={configuration}&page={page}"
+        )
     }
 }
 
@@ -118,7 +132,7 @@ pub(super) fn page(index: &RunIndex, judged: &mut Judged, filters: &Filters) -> 
                     (legend())
                     table.runs {
                         thead { tr {
-                            th {} th { "workload" } th { "configuration and faults" } th { "verdict" }
+                            th {} th { "workload" } th { "configuration and faults" } th { "result" }
                             th { "headline" } th { "nodes" } th.number { "events" } th.number { "duration" }
                             th { "started" }
                         } }
@@ -177,14 +191,16 @@ fn unbroken(text: &str) -> Markup {
 }
 
 fn filter_form(entries: &[Arc<Listed>], filters: &Filters) -> Markup {
-    let verdicts = counted_by(entries.iter().map(|entry| entry.state));
+    let results = counted_by(entries.iter().map(|entry| entry.state));
+    let verdicts = counted_by(entries.iter().map(|entry| entry.verdict));
     let workloads = counted_by(entries.iter().map(|entry| entry.title.as_str()));
     let configurations = counted_by(entries.iter().map(|entry| entry.configuration.as_str()));
     html! {
         form.tools action="/" {
-            (choice("verdict", &verdicts, &filters.verdict))
+            (choice("result", &results, &filters.result))
             (choice("workload", &workloads, &filters.workload))
             (choice("configuration", &configurations, &filters.configuration))
+            (choice("verdict", &verdicts, &filters.verdict))
             button { "Show" }
         }
     }
@@ -192,7 +208,7 @@ fn filter_form(entries: &[Arc<Listed>], filters: &Filters) -> Markup {
 
 fn choice(name: &str, counts: &BTreeMap<&str, usize>, chosen: &str) -> Markup {
     html! {
-        label { (name) " "
+        label { (name) @if name == "verdict" { " on linearizability" } " "
             select name=(name) {
                 option value="" { "all" }
                 @for (value, count) in counts.iter().filter(|(value, _)| !value.is_empty()) {

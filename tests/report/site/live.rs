@@ -113,7 +113,7 @@ mod slow {
             assert_eq!(browser.text("[data-live=verdict]"), "valid so far");
             growing.judge();
             // The page reloads itself, and shows the verdict.
-            browser.until("document.querySelector('.badge').textContent.includes('valid')");
+            browser.until("document.querySelector('.badge').textContent.includes('passed')");
             assert_eq!(browser.value("document.querySelector('#live')"), Value::Null);
         });
     }

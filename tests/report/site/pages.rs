@@ -60,14 +60,15 @@ mod slow {
         assert_eq!(listed("/"), [true, true]);
         let list = site.get("/").text();
         assert!(list.matches(">Simulated<").count() == 2 && list.contains("amber"), "{list}");
-        assert_eq!(listed("/?verdict=passed"), [true, false]);
-        assert_eq!(listed("/?verdict=expected&workload=&configuration="), [false, true]);
+        assert_eq!(listed("/?result=passed"), [true, false]);
+        assert_eq!(listed("/?verdict=valid"), [true, false]);
+        assert_eq!(listed("/?verdict=invalid&workload=&configuration="), [false, true]);
         assert_eq!(listed("/?workload=stale-read"), [false, true]);
         assert_eq!(
             listed("/?configuration=abd%20with%20N%20%3D%203%2C%20R%20%3D%202%2C%20W%20%3D%202"),
             [true, false]
         );
-        assert_eq!(listed("/?verdict=expected&workload=majority-abd"), [false, false]);
+        assert_eq!(listed("/?verdict=invalid&workload=majority-abd"), [false, false]);
         // The list is updated on every request.
         fs::rename(reports.path(&format!("store/{kept}")), reports.path("gone"))
             .expect("it can be renamed");
@@ -146,7 +147,7 @@ mod slow {
             }
             browser.look(LOOKS[0]);
             browser.visit(&site.url("/"));
-            browser.select("select[name=verdict]", "expected");
+            browser.select("select[name=result]", "expected");
             browser.click("header button");
             browser.until("document.querySelectorAll('.runs tbody tr').length === 1");
             browser.visit(&site.url("/"));
@@ -178,7 +179,10 @@ mod slow {
         assert_eq!(site.get("/campaigns/..").status, 404);
         let page =
             fs::read_to_string(reports.path("store/nights/index.html")).expect("it is written");
-        assert!(site.get("/campaigns/nights").text() == page && own.get("/").text() == page);
+        // The commands of a served page work in any folder.
+        let whole = reports.path("store/nights").canonicalize().expect("it exists");
+        let served = page.replace("regress store/nights", &format!("regress {}", whole.display()));
+        assert!(site.get("/campaigns/nights").text() == served && own.get("/").text() == served);
         assert!(page.contains("&lt;b&gt;") && !page.contains("<b>"));
         assert!(page.contains("All runs were simulated.") && !page.contains(" ms to "), "{page}");
         assert_eq!(reports.quorate("report night-3 -o one.html"), 0);
