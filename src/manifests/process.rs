@@ -185,12 +185,12 @@ impl Process {
     /// The value in the last line of its files and scripts that is `NAME=VALUE`, `NAME: VALUE`, or a list of YAML with that name.
     pub(crate) fn configured(&self, name: &str) -> Tree {
         let is_yaml = |path: &str| path.contains(".y") || path.contains("mongo");
-        let in_yaml = self
+        let mut in_yaml = self
             .files
             .iter()
             .filter(|(path, _)| is_yaml(path))
             .map(|(_, file)| super::yaml::entry(file, name));
-        if let Some(value) = in_yaml.filter(Tree::exists).next_back() {
+        if let Some(value) = in_yaml.rfind(Tree::exists) {
             let items: Vec<&str> = value.each().iter().map(Tree::text).collect();
             return value.with_text(&items.join(","));
         }

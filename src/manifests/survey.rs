@@ -11,7 +11,7 @@ use crate::clients::{Claim, Evidence, Found, applications, settings};
 use crate::cluster::Cluster;
 use crate::paths::{extension, file_name};
 use crate::process::Process;
-use crate::readers::{METADATA, all};
+use crate::readers::{ALL, all, is_metadata};
 use crate::repository::{Repository, closest};
 use crate::tree::{Setting, Tree};
 use crate::{Input, clients, native, render, signs, unread};
@@ -60,6 +60,13 @@ impl fmt::Display for Skip {
 pub fn may_hold_cluster(text: &str) -> bool {
     !text.contains("kind: CustomResourceDefinition") && !signs::in_text(text).is_empty()
         || text.contains("\nkind: StatefulSet") && signs::product(text).is_some()
+}
+
+impl Found {
+    /// Searches one file for the levels of clients, unless it is documentation or a test.
+    pub fn in_file(path: &str, text: &str) -> Self {
+        Self::search(&ALL, path, text)
+    }
 }
 
 /// Finds the clusters in the files of a folder, or in those that the user has listed.
@@ -169,7 +176,7 @@ pub(crate) fn add_clients(
     for manifests in all() {
         let is_own = |deployment: &Deployment| {
             manifests.database.settings.iter().any(|system| system.name == deployment.system)
-                && (deployment.system != "mongodb" || deployment.datasets[0].name != METADATA)
+                && !is_metadata(deployment)
         };
         let own: Vec<usize> = (0..clusters.len())
             .filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own))

@@ -107,7 +107,7 @@ pub fn embedded(text: &Tree) -> Result<Vec<Tree>, String> {
 pub(crate) fn entry(file: &Tree, name: &str) -> Tree {
     let documents =
         file.text().contains(name).then(|| embedded(file).ok()).flatten().unwrap_or_default();
-    let found = documents.iter().flat_map(Tree::descendants).filter(|(own, _)| own == name).last();
+    let found = documents.iter().flat_map(Tree::descendants).rfind(|(own, _)| own == name);
     found.map_or_else(|| file.with(Kind::Missing), |(_, value)| value.clone())
 }
 

@@ -48,6 +48,7 @@ pub struct Life<'r> {
 
 /// What a command can ask of a run besides its description.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of its own")]
 pub struct Options<'r> {
     /// What the user requires besides what the workload expects.
     pub required: Option<&'r Requirements>,

@@ -189,7 +189,7 @@ fn invalid_histories_are_rejected_with_a_reason() {
     refused(
         &VALID.replacen("\"write\"", "\"wriet\"", 1),
         &expect![[r#"
-            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, set, delete, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request
+            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, set, delete, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request; or --model-command
         "#]],
     );
     refused(

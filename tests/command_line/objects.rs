@@ -59,8 +59,8 @@ fn the_model_is_inferred_from_the_functions_or_requested() {
     error(
         &["0 invoke add 1", "0 ok add 1", "0 invoke write 1"],
         &expect![[r#"
-        quorate: history.jsonl: line 3: field `f`: unknown function `write`; expected a function of a known model: add, broadcast, remove, contains, read, increment, decrement, add-and-get, get-and-add
-    "#]],
+            quorate: history.jsonl: line 3: field `f`: unknown function `write`; expected a function of a known model: add, broadcast, remove, contains, read, increment, decrement, add-and-get, get-and-add; or --model-command
+        "#]],
     );
 }
 

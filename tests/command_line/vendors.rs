@@ -166,7 +166,7 @@ fn a_fix_for_patroni_has_its_settings_and_ends_the_miss() {
             |word: &&str| word.starts_with("synchronous_") || ["and", "set"].contains(word);
         let settings = fix.split(' ').take_while(is_of_fix).filter(|word| word.contains('='));
         let options: String =
-            settings.map(|word| format!(" --set {}", word.trim_end_matches(','))).collect();
+            settings.flat_map(|word| [" --set ", word.trim_end_matches(',')]).collect();
         let fixed = shell.quorate(&format!("{call}{options}"));
         // The table does not show Patroni's store, which may leave the answer open.
         assert!(matches!(fixed.code, Some(0 | 2)), "{call}{options}: {fixed:#?}");

@@ -93,6 +93,7 @@ fn each_deciding_or_weakening_fact_is_in_all_five_views() {
         );
         let head =
             page.split_once("<div class=\"facts-of-answer\">").expect("the page has the answer").1;
+        let head = &head.replace("<code>", "").replace("</code>", "");
         let views =
             [&shown.out, markdown.split("<details>").next().unwrap(), &read("view.xml"), head]
                 .map(letters);

@@ -462,8 +462,9 @@ fn only_maud_writes_markup() {
         writers += usize::from(text.contains("html! {"));
         let is_trusted = trusted.iter().any(|file| path.ends_with(file));
         for line in without_tests(&text).lines() {
-            let only_reads =
-                [".matches(\"<", ".contains(\"<"].iter().any(|call| line.contains(call));
+            let only_reads = [".matches(\"<", "_matches(\"<", ".contains(\"<"]
+                .iter()
+                .any(|call| line.contains(call));
             let is_template = line.contains("include_str!")
                 && [".html", ".svg"].iter().any(|it| line.contains(it));
             if has_tag(line) && !only_reads

@@ -141,7 +141,7 @@ mod slow {
         in_browser(|browser| {
             let reports = Reports::new();
             let write = |name: &str, text: &str| {
-                fs::write(reports.path(name), text).expect("it is writable")
+                fs::write(reports.path(name), text).expect("it is writable");
             };
             write("cache.toml", "[cluster]\nmutant = 'no-write-back'");
             let night =

@@ -61,7 +61,7 @@ impl Program for Speaker {
             outcomes
                 .extend(results.iter().map(|result| json!({ "state": state, "result": result })));
         }
-        let mut asked = self.asked.lock().unwrap();
+        let mut asked = self.asked.lock().expect("no question has panicked");
         if asked.len() >= self.wavers_from {
             outcomes.push(json!({ "state": [], "result": "something else" }));
         }
@@ -77,7 +77,7 @@ fn speaker(object: Object, wavers_from: usize) -> Arc<Speaker> {
 fn load(events: &[Event], object: Checked, program: Option<Arc<Speaker>>) -> LoadedHistory {
     let program = program.map(|program| program as Arc<dyn Program>);
     let reading = HistoryOptions { object: Some(object), program, ..HistoryOptions::default() };
-    LoadedHistory::read(events.iter().cloned().map(Ok), &reading).unwrap()
+    LoadedHistory::read(events.iter().cloned().map(Ok), &reading).expect("it is a history")
 }
 
 /// A program only gets what succeeded, so finding a queue empty is a success here.

@@ -235,7 +235,7 @@ fn unknown_functions_and_invalid_values_of_registers() {
     error(
         INVOKE.replace("write", "incerment"),
         &expect![
-            "line 1: field `f`: unknown function `incerment`; expected a function of a known model: read, write, cas, set, delete, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request"
+            "line 1: field `f`: unknown function `incerment`; expected a function of a known model: read, write, cas, set, delete, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request; or --model-command"
         ],
     );
     error(

@@ -415,7 +415,7 @@ impl RegressionTest {
                 let run = live.run_on(None, (workload, *seed), dir, on_start)?;
                 match &run {
                     Some(run) if self.is_failed_by(run, workload) => {
-                        has_failed.store(true, Relaxed)
+                        has_failed.store(true, Relaxed);
                     }
                     Some(run) if run.row.inconclusive.is_none() => _ = passed.fetch_add(1, Relaxed),
                     _ => {}

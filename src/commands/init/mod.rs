@@ -57,6 +57,15 @@ pub struct Written {
     pub json: serde_json::Value,
 }
 
+/// What the user has stated about clients, which stays, and whether the usual file has nothing else.
+fn stated_levels() -> (Vec<String>, bool) {
+    let old = quorate_harness::support::text::read(Path::new(USUAL_FILE)).unwrap_or_default();
+    let (stated, others): (Vec<_>, Vec<_>) =
+        old.lines().map(str::to_owned).partition(|line| line.starts_with("levels."));
+    let only_states = !stated.is_empty() && others.iter().all(|line| line.trim().is_empty());
+    (stated, only_states)
+}
+
 /// Writes a workload and a CI job.
 pub fn write_job(args: &Init) -> Result<Written> {
     let service = args.ci.unwrap_or_else(Service::of_this_directory);
@@ -64,11 +73,7 @@ pub fn write_job(args: &Init) -> Result<Written> {
     let paths = [own_file.unwrap_or(USUAL_FILE), service.path()].map(PathBuf::from);
     // The user's own workload is never replaced.
     let written = &paths[usize::from(own_file.is_some())..];
-    // What the user has stated about clients stays.
-    let old = quorate_harness::support::text::read(Path::new(USUAL_FILE)).unwrap_or_default();
-    let (stated, others): (Vec<&str>, Vec<&str>) =
-        old.lines().partition(|line| line.starts_with("levels."));
-    let only_states = !stated.is_empty() && others.iter().all(|line| line.trim().is_empty());
+    let (stated, only_states) = stated_levels();
     let may_replace = |path: &Path| args.force || only_states && path == Path::new(USUAL_FILE);
     if let Some(path) = written.iter().find(|path| path.exists() && !may_replace(path)) {
         bail!("{} exists; expected --force to replace it", path.display());
@@ -125,11 +130,8 @@ pub fn write_job(args: &Init) -> Result<Written> {
         let mut text = wrap(&found, 0, 0) + "\n";
         entry(&mut text, "workload", &shell_path(&paths[0]));
         entry(&mut text, "CI job", &shell_path(&paths[1]));
-        entry(
-            &mut text,
-            "accepted",
-            &format!("{KNOWN}, for findings and changes that are not to fail the job"),
-        );
+        let accepted = format!("{KNOWN}, for findings and changes that are not to fail the job");
+        entry(&mut text, "accepted", &accepted);
         if has_gate {
             entry(
                 &mut text,
@@ -144,11 +146,8 @@ pub fn write_job(args: &Init) -> Result<Written> {
                     as_options(&it)
                 )
             });
-            entry(
-                &mut text,
-                "will fail",
-                &(sentence(shortfall.why()) + &waiver.unwrap_or_default()),
-            );
+            let why = sentence(shortfall.why()) + &waiver.unwrap_or_default();
+            entry(&mut text, "will fail", &why);
         }
         if !others.is_empty() {
             entry(&mut text, "not chosen", &some_of(&others));

@@ -12,7 +12,7 @@ use crate::settings::behaviour::{
 };
 use crate::settings::safe::{SafeSetting, only};
 use crate::settings::table::{DatabaseSetting, Settings, Size, Value};
-use crate::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, only_in_rule, untimed_if};
+use crate::settings::uses::{EVERYWHERE, ONLY_IN_MODELS, ONLY_IN_THEORY, only_in_rule, untimed_if};
 use crate::settings::{Assumption, DatabaseSettings, Model, ONE_SERVER, waiting_for};
 use crate::topology::{Node, Replicas, Role, Rules, Topology};
 
@@ -87,7 +87,7 @@ pub(super) static POSTGRESQL: Settings = Settings {
         (FSYNC.option, |_| ONLY_IN_MODELS),
         (PATRONI.option, |choice| {
             if choice.word(&PATRONI) == patroni::ASYNCHRONOUS {
-                return ONLY_IN_MODELS;
+                return ONLY_IN_THEORY;
             }
             only_in_rule("a simulated primary always waits for the same number of standbys")
         }),

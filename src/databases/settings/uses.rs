@@ -16,6 +16,8 @@ pub(crate) const NOT_APPLIED: Use =
 
 pub(crate) const EVERYWHERE: Uses = [Used; 4];
 pub const ONLY_IN_MODELS: Uses = [Used, Used, Used, NOT_APPLIED];
+/// A setting that changes what can be advised or assumed, but not how the protocol works.
+pub(crate) const ONLY_IN_THEORY: Uses = [Used, WithoutBearing, WithoutBearing, NOT_APPLIED];
 
 /// A setting that only decides which failures stop operations. An exploration does not ask that.
 pub(crate) const fn only_in_rule(instead: &'static str) -> Uses {

@@ -2,12 +2,14 @@
 
 mod error;
 mod lock;
+mod own;
 mod procedure;
 mod stored_value;
 mod transaction;
 
 pub use error::{KnownError, StoreError};
 pub use lock::LockAction;
+pub use own::{ONLY_ARGUMENT, OwnAction};
 pub use procedure::{GROUP_SIZE, OPENING_BALANCE, Procedure};
 pub use stored_value::{Corrupt, StoredValue};
 pub(crate) use transaction::ACCESSES_MAX;
@@ -15,7 +17,6 @@ pub use transaction::Transaction;
 
 use quorate_checker::{Datum, EventKind};
 
-use crate::object::OwnAction;
 use crate::protocol::{self, ClientReply, Key, NodeId, Value};
 
 /// A client of a system. It contacts only the node named in the request and never falls back to another.

@@ -4,8 +4,8 @@ use std::num::NonZeroU32;
 
 use rand::RngExt as _;
 
-use crate::client::{ACCESSES_MAX, Action, Operation, Transaction};
-use crate::object::{Draw, Drawn, OwnAction, Values};
+use crate::client::{ACCESSES_MAX, Action, Operation, OwnAction, Transaction};
+use crate::object::{Draw, Drawn, Values};
 use crate::protocol::{Key, Object};
 use crate::support::rng::Rng;
 

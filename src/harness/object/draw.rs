@@ -2,9 +2,8 @@
 
 use rand::RngExt as _;
 
-use super::OwnFunction;
 use crate::client::Action;
-use crate::protocol::Value;
+use crate::protocol::{OwnFunction, Value};
 use crate::support::rng::Rng;
 
 /// The largest element of a set; a set fits into one value as a bit mask. This element is only added after all faults

@@ -25,7 +25,6 @@ pub use call::{Call, Returns, register_value};
 pub(crate) use draw::{Draw, SET_SIZE};
 pub use draw::{Drawn, Values};
 pub use operation::{ObjectOp, Span, Spans, keys_of, paired};
-pub use own::{Argument, ONLY_ARGUMENT, OwnAction, OwnFunction, OwnObject};
 
 impl Object {
     /// The table of kinds.
@@ -48,7 +47,7 @@ impl Object {
             Self::AdyaG2 => &rows::ADYA_G2,
             Self::Monotonic => &rows::MONOTONIC,
             Self::CausalReverse => &rows::CAUSAL_REVERSE,
-            Self::Own(own) => &own.kind,
+            Self::Own(own) => own.kind(),
         }
     }
 }

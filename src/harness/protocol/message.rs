@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::OwnObject;
 use super::setting::names;
 use super::{Key, Value};
-use crate::object::OwnObject;
 
 /// The id of a client's request, unique in a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

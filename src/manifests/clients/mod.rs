@@ -144,7 +144,7 @@ fn weigh<'c>(setting: &'static Setting, claims: &[&'c Claim]) -> (Vec<&'c Claim>
             Evidence::Stated(..) | Evidence::Configured(_) => facts.push(claim),
             // No statement outweighs a weaker level in its files.
             Evidence::Written(_) if statements.all(|other| rank(other) > rank(claim)) => {
-                doubts.push(claim)
+                doubts.push(claim);
             }
             _ if claims.iter().any(|other| other.covers(&claim.line.path)) => {}
             Evidence::Driver(driver)
@@ -153,7 +153,7 @@ fn weigh<'c>(setting: &'static Setting, claims: &[&'c Claim]) -> (Vec<&'c Claim>
             Evidence::Driver(_) | Evidence::Unset(_)
                 if !is_weak || !claims.iter().any(may_raise) =>
             {
-                facts.push(claim)
+                facts.push(claim);
             }
             _ => doubts.push(claim),
         }

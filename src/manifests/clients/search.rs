@@ -6,7 +6,7 @@ use percent_encoding::percent_decode_str;
 use super::table::{SETTINGS, Setting};
 use super::{Claim, Evidence};
 use crate::paths::{extension, is_documentation, is_test};
-use crate::readers;
+use crate::reader::Reader;
 use crate::tree::Tree;
 
 /// These may stand between a name and its level, as in `name="acks" value="1"`.
@@ -38,10 +38,9 @@ pub(crate) fn without_comments(text: &str) -> String {
             let is_line = is_apart && begins(&["//", "#"]) && !begins(&["#define"])
                 || is_first && begins(&[";", "-- "]);
             // Three quotes only begin documentation where they begin a statement.
-            let block = BLOCKS.iter().filter(|_| is_first || is_apart && begins(&["/", "<"]));
-            let end = block
-                .filter_map(|(start, end)| Some(rest.strip_prefix(start)?.split_once(end)?.1))
-                .next();
+            let mut block = BLOCKS.iter().filter(|_| is_first || is_apart && begins(&["/", "<"]));
+            let end =
+                block.find_map(|(start, end)| Some(rest.strip_prefix(start)?.split_once(end)?.1));
             if let Some(after) =
                 end.or(is_line.then(|| &rest[rest.find('\n').unwrap_or(rest.len())..]))
             {
@@ -185,8 +184,7 @@ fn levels_in(text: &str, levels: &[(String, usize)], is_value: bool) -> (Vec<usi
 }
 
 impl Found {
-    /// Searches one file, unless it is documentation or a test.
-    pub fn in_file(path: &str, text: &str) -> Self {
+    pub(crate) fn search(readers: &[&Reader], path: &str, text: &str) -> Self {
         let mut found = Self::default();
         if is_documentation(path) || is_test(path) || text.contains('\0') {
             return found;
@@ -210,7 +208,7 @@ impl Found {
                 .lines()
                 .collect::<Vec<_>>()
         });
-        for reader in readers::all() {
+        for reader in readers {
             let database = reader.name();
             let is_named =
                 reader.words.iter().chain(reader.driver_words).any(|word| lower.contains(word));

@@ -78,6 +78,7 @@ fn uses_transactions(name: &str, value: &Tree) -> bool {
 }
 
 /// The `acks` of each producer counts for all topics, since no file says which it writes to.
+#[expect(clippy::unnecessary_wraps, reason = "the table of readers has this signature")]
 fn add_clients(
     deployment: &mut Deployment,
     applications: &[Application],

@@ -9,7 +9,7 @@ mod postgresql;
 mod redis;
 mod zookeeper;
 
-pub(crate) use self::mongodb::METADATA;
+pub(crate) use self::mongodb::is_metadata;
 use super::reader::Reader;
 
 pub(super) const ALL: [&Reader; 8] = [

@@ -50,8 +50,13 @@ const OPTIONS: [(&str, &str, &[&str]); 4] = [
 ];
 
 /// The dataset of config servers. Only the cluster itself writes there, whatever its clients ask for.
-pub(crate) const METADATA: &str = "config";
+const METADATA: &str = "config";
 const CONFIG_SHARD: &str = "transitionFromDedicatedConfigServer";
+
+/// Whether this is a set of config servers, which no client writes to.
+pub(crate) fn is_metadata(deployment: &Deployment) -> bool {
+    deployment.system == "mongodb" && deployment.datasets[0].name == METADATA
+}
 
 /// The weakest value of any client counts, and the strictest `w` decides what stops. A client without an option has the default.
 fn add_clients(

@@ -3,7 +3,6 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use anyhow::{Context, Result};
 use quorate_run::answer::Content;
@@ -23,7 +22,7 @@ pub(super) struct RunIndex {
 }
 
 /// The inode, the time and the size of a file.
-pub(super) type Stamp = (u64, SystemTime, u64);
+pub(super) type Stamp = (u64, [i64; 2], u64);
 
 /// A run, as far as it can be read.
 #[derive(Debug)]
@@ -99,7 +98,7 @@ impl RunIndex {
     /// What changes whenever the verdict of a run is written again; `None` if it has none.
     pub(super) fn stamp(&self, name: &str) -> Option<Stamp> {
         let about = fs::symlink_metadata(self.root.join(name).join("verdict.json")).ok()?;
-        Some((about.ino(), about.modified().ok()?, about.len()))
+        Some((about.ino(), [about.mtime(), about.mtime_nsec()], about.len()))
     }
 
     /// The names of all that the store has, the latest run first.

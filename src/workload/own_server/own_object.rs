@@ -1,8 +1,8 @@
 //! An entry of `server.objects` that declares an object with its operations and its model.
 
 use quorate_databases::interned;
-use quorate_harness::object::{Argument, ONLY_ARGUMENT, OwnFunction, OwnObject};
-use quorate_harness::protocol::{Object, typed};
+use quorate_harness::client::ONLY_ARGUMENT;
+use quorate_harness::protocol::{Argument, Object, OwnFunction, OwnObject, typed};
 use serde::Deserialize;
 
 pub(super) const FORM: &str =
@@ -69,15 +69,8 @@ pub(super) fn read(name: &str, given: &toml::Value) -> Result<Object, Mistake> {
     let functions: Vec<OwnFunction> =
         operations.iter().map(|(name, given)| function(name, given)).collect::<Result<_, _>>()?;
     let functions = interned::value(&whole, functions);
-    let call = |function: &OwnFunction| {
-        let names = function.arguments.iter().map(|(name, _)| *name);
-        let fields: Vec<&str> = ["key"].into_iter().chain(names).collect();
-        function.call(interned::value(&fields.join(" "), fields.clone()).as_slice())
-    };
-    let calls = interned::value(&whole, functions.iter().map(call).collect::<Vec<_>>());
     let declared = given.as_table().cloned().unwrap_or_default();
-    let object =
-        OwnObject::new((name, model), functions, calls, declared).ok_or(Mistake::OneSided)?;
+    let object = OwnObject::new((name, model), functions, declared).ok_or(Mistake::OneSided)?;
     Ok(Object::Own(interned::value(&whole, object)))
 }
 

@@ -95,17 +95,17 @@ impl Edit {
         let filled = |text: &str| {
             text.replace('@', &other).replace('#', &(place + 1).to_string()).replace('~', "@")
         };
-        let service = &mut own[place];
+        let service = own.swap_remove(place);
         match self {
             Self::Variable(_, name, value) => {
-                drop(service.variables.insert(name.to_owned(), filled(value)))
+                drop(service.variables.insert(name.to_owned(), filled(value)));
             }
             Self::Option(_, name, value) => {
                 service.command.retain(|(own, _)| own != name);
                 service.command.push((name.to_owned(), filled(value)));
             }
             Self::Mount(_, path, text) => {
-                drop(service.mounts.insert(path.to_owned(), lines(&filled(text), "#")))
+                drop(service.mounts.insert(path.to_owned(), lines(&filled(text), "#")));
             }
             Self::File(..) => {}
         }

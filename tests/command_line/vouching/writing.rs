@@ -89,8 +89,11 @@ impl Writer<'_> {
                 let mut entries = entries.clone();
                 entries.shuffle(self.rng);
                 for (name, value) in entries {
-                    let signs: &[&str] =
-                        if path.ends_with(".env") { &["="] } else { &["=", " = ", ": "] };
+                    let signs: &[&str] = if path.rsplit('.').next() == Some("env") {
+                        &["="]
+                    } else {
+                        &["=", " = ", ": "]
+                    };
                     let sign = signs.choose(self.rng).expect("there are some");
                     let _ = writeln!(text, "{}{name}{sign}{value}", self.comment("#", true));
                 }
@@ -140,7 +143,7 @@ impl Writer<'_> {
                     "sh",
                     "-c",
                     format!("exec {}{}", words.join(" "), self.comment("#", false))
-                ])
+                ]);
             }
         }
         let mut volumes = Vec::new();

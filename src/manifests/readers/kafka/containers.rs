@@ -189,8 +189,11 @@ fn disagreement(servers: &[&Process]) -> Option<Unknown> {
     };
     let cluster_id = |server: &Process| {
         let formats = server.runs(&["kafka-storage.sh", "kafka-storage"]);
-        let option =
-            formats.then(|| server.option("cluster-id").or(server.option("t"))).unwrap_or_default();
+        let option = if formats {
+            server.option("cluster-id").or(server.option("t"))
+        } else {
+            Tree::default()
+        };
         let id = server.any_variable(&["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"]);
         if option.text().is_empty() || option.text().contains('$') { id } else { option }
     };
