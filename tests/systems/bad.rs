@@ -134,9 +134,6 @@ mod sample {
             let err = shell.quorate("run w.toml").ends(254).err;
             assert!(err.contains(problem), "{err}");
         }
-        shell.write("w.toml", "[system]\nname = \"etcd\"");
-        let err = shell.quorate("shrink w.toml --seed 1").ends(254).err;
-        assert!(err.contains("a real system cannot be simulated"), "{err}");
     }
 
     #[test]

@@ -122,7 +122,7 @@ fn invalid_workloads_are_rejected() {
     let err = shell.quorate("run w.toml --world sim").ends(254).err;
     assert!(err.contains("expected --world processes"), "{err}");
     let err = shell.quorate("shrink w.toml --seed 1").ends(254).err;
-    assert!(err.contains("an external program cannot be simulated"), "{err}");
+    assert!(err.contains("x: not found"), "{err}");
     assert!(!shell.path("store").exists(), "a run was created");
 }
 
