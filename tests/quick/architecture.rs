@@ -260,7 +260,9 @@ fn a_run_is_described_by_a_value() {
     let src = root().join("src");
     let writers = ["workload/write.rs", "run/store/workload_file.rs"];
     for (path, text) in files(&src) {
-        if is_test(&path) || path.ends_with("databases/interned.rs") {
+        // These keep each distinct value once, so their memory does not grow with the number of runs.
+        let interners = ["databases/interned.rs", "harness/object/own.rs"];
+        if is_test(&path) || interners.iter().any(|file| path.ends_with(file)) {
             continue;
         }
         let mut forbidden = vec!["leak(", ".setup()"];
