@@ -120,6 +120,8 @@ pub(crate) trait Part {
     fn is_read_only(&self, op: u32) -> bool;
     /// See [`Model::learns_reads`].
     fn learns_reads(&self) -> bool;
+    /// See [`Model::seems_to_read`].
+    fn seems_to_read(&self, op: u32) -> bool;
     /// See [`Model::is_tested`].
     fn is_tested(&self) -> bool;
     /// See [`Model::elements`].
@@ -229,6 +231,10 @@ impl<M: Model> Part for Typed<'_, M> {
 
     fn learns_reads(&self) -> bool {
         self.model.learns_reads()
+    }
+
+    fn seems_to_read(&self, op: u32) -> bool {
+        self.model.seems_to_read(self.op(op))
     }
 
     fn is_tested(&self) -> bool {

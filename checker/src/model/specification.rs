@@ -75,6 +75,13 @@ pub trait Model {
         false
     }
 
+    /// For such a model, whether no operation with this one's function has changed a state so far. It only decides what a
+    /// search tries first.
+    #[doc(hidden)]
+    fn seems_to_read(&self, _op: &Self::Op) -> bool {
+        false
+    }
+
     /// Whether the operation's result depends on the state, so that it may contradict other operations. `true` by
     /// default.
     fn observes(&self, _op: &Self::Op) -> bool {

@@ -183,6 +183,22 @@ impl<S: Slots> System<S> for Object<'_, S> {
         moves.into_iter().map(|(_, step)| step).collect()
     }
 
+    /// Each step of such a model is a question to a program, so what is known to change the state waits for its turn.
+    fn obvious_move(&mut self, config: &Config<S>, goal: u32) -> Option<Move> {
+        let Plan { part, layout, learns_reads: true, .. } = self.plan else { return None };
+        let goal = layout.ops[goal as usize].act;
+        let mut firsts = self.open.first_of_each(self.changers.without(config.changed));
+        firsts.sort_by_key(|first| first.ret);
+        let state = config.state;
+        let read = (firsts.iter()).find(|first| {
+            part.seems_to_read(first.act) && self.step(state, first.act) == Some(state)
+        });
+        let first = read.or_else(|| {
+            firsts.iter().find(|first| first.act == goal && self.step(state, goal).is_some())
+        });
+        first.map(|first| Move::Slot(first.slot))
+    }
+
     fn apply(&mut self, config: &Config<S>, step: Move, _: u32, path: &mut Vec<Step>) -> Config<S> {
         let mut next = config.clone();
         let (act, written) = self.open.take(&mut next, step);

@@ -28,6 +28,8 @@ struct Frame<S> {
     config: Config<S>,
     /// Untried moves, the best last.
     moves: Vec<Move>,
+    /// The goal and its obvious move, for as long as the other moves have not been looked for.
+    obvious: Option<(u32, Move)>,
     /// Length of the path at this point.
     path_length: usize,
     /// Approximate size in bytes of the stack up to here.
@@ -82,19 +84,31 @@ impl<S: Slots, T: System<S>> DepthFirst<S, T> {
     /// Makes the current configuration a choice point.
     fn push(&mut self, goal: u32) {
         let (event, config) = (self.at, self.config.clone());
-        let mut moves = self.system.moves(&config, event, goal);
+        let obvious = match self.order {
+            Order::Promise => self.system.obvious_move(&config, goal),
+            Order::Calls => None,
+        };
+        let mut moves =
+            obvious.map_or_else(|| self.system.moves(&config, event, goal), |step| vec![step]);
         if self.order == Order::Calls {
             moves.sort_by_key(|step| Reverse(self.system.open().number_of(&config, *step)));
         }
         let below =
             self.stack.last().map_or(0, |last| last.bytes + config.bytes_beside(&last.config));
         let bytes = below + size_of::<Frame<S>>() + moves.capacity() * size_of::<Move>();
-        self.stack.push(Frame { event, config, moves, path_length: self.path.len(), bytes });
+        let (obvious, path_length) = (obvious.map(|step| (goal, step)), self.path.len());
+        self.stack.push(Frame { event, config, moves, obvious, path_length, bytes });
     }
 
     /// Takes the latest untried move. Returns false if there is none.
     fn try_next(&mut self) -> bool {
         while let Some(frame) = self.stack.last_mut() {
+            if let Some((goal, tried)) = frame.obvious.take_if(|_| frame.moves.is_empty()) {
+                self.system.rewind(self.at, frame.event);
+                self.at = frame.event;
+                frame.moves = self.system.moves(&frame.config, frame.event, goal);
+                frame.moves.retain(|step| *step != tried);
+            }
             if let Some(step) = frame.moves.pop() {
                 self.system.rewind(self.at, frame.event);
                 self.at = frame.event;

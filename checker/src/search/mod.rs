@@ -51,6 +51,10 @@ pub(crate) trait System<S: Slots> {
     /// The possible moves from `config`, the most promising last. `goal` is the operation about to return at
     /// `event`.
     fn moves(&mut self, config: &Config<S>, event: u32, goal: u32) -> Vec<Move>;
+    /// The most promising of these moves, if it takes far less work to find than all of them.
+    fn obvious_move(&mut self, _config: &Config<S>, _goal: u32) -> Option<Move> {
+        None
+    }
     /// Linearizes one operation, and appends it to `path`.
     fn apply(
         &mut self,

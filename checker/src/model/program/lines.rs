@@ -23,6 +23,10 @@ impl Question {
         Self(Arc::new(Asked { f: f.to_owned(), value: as_json(value, &|datum| datum) }))
     }
 
+    pub(super) fn function(&self) -> &str {
+        &self.0.f
+    }
+
     /// The line that asks it in a state, which is JSON.
     pub(super) fn line(&self, state: &str) -> String {
         let fields = serde_json::to_string(&*self.0).expect("a datum is JSON");

@@ -65,11 +65,14 @@ pub(crate) struct Asking<'a> {
     cancel: Cancel,
     /// The operations that were seen to change a state.
     changers: RefCell<FxHashSet<OwnOp>>,
+    /// Their functions.
+    changing: RefCell<FxHashSet<String>>,
 }
 
 impl<'a> Asking<'a> {
     pub(crate) fn new(memory: &'a mut Memory, cancel: Cancel) -> Self {
-        Self { memory: RefCell::new(memory), cancel, changers: RefCell::default() }
+        let (changers, changing) = Default::default();
+        Self { memory: RefCell::new(memory), cancel, changers, changing }
     }
 
     /// Does some work in which no remembered answer counts before the program has repeated it.
@@ -150,6 +153,7 @@ impl Model for Asking<'_> {
         // An operation that only rules out some states still changes what may follow.
         if next[..] != states[..] && !self.changers.borrow().contains(op) {
             self.changers.borrow_mut().insert(op.clone());
+            self.changing.borrow_mut().insert(op.question.function().to_owned());
         }
         Ok(next.into())
     }
@@ -161,6 +165,10 @@ impl Model for Asking<'_> {
 
     fn learns_reads(&self) -> bool {
         true
+    }
+
+    fn seems_to_read(&self, op: &OwnOp) -> bool {
+        !self.changing.borrow().contains(op.question.function())
     }
 
     fn describe(&self, op: &OwnOp) -> String {
