@@ -19,8 +19,10 @@ REQUESTS = 9
 
 
 def seconds(url: str) -> float:
+    # An opener loads all certificates of the machine, which takes longer than the request.
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     begun = time.perf_counter()
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as answer:
+    with opener.open(url) as answer:
         page = answer.read().decode()
     took = time.perf_counter() - begun
     if f"{RUNS} runs" not in page:
