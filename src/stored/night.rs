@@ -5,8 +5,8 @@ use serde_json::{Value as Json, json};
 
 use crate::format::{Format, unchanged};
 
-/// The table `finding` of a saved finding. Versions 2 and 3 only added fields that are optional.
-pub const FINDING_VERSION: u32 = 3;
+/// The table `finding` of a saved finding. Versions 2 to 4 only added fields that are optional.
+pub const FINDING_VERSION: u32 = 4;
 
 /// `archive.json`.
 pub const ARCHIVE: Format = Format { name: "an archive of campaigns", version: 1, earlier: &[] };

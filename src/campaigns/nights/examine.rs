@@ -26,8 +26,8 @@ use super::Campaign;
 use super::saved::{Failure, Saved, without_bug};
 use super::signature::{Signature, former_faults, state_faults_among};
 use crate::shrink::{Unshrinkable, shrink_within};
-use crate::torture::real::{Repeats, saved_as};
-use crate::torture::{Row, evidence, evidence_of, failures_with, reproduction};
+use crate::torture::real::{Measured, saved_as};
+use crate::torture::{Exposure, Row, evidence, evidence_of, failures_with, reproduction};
 
 /// The most simulated failures with the same anomaly that are repeated. That many only are if none can be reproduced, or if
 /// their rows do not name their faults.
@@ -264,7 +264,8 @@ pub(super) fn of_simulated_run(
         let expecting =
             Workload { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
         let (row, evidence) = simulated(&expecting, seed, cancel);
-        let failure = row.is_failure().then_some(Failure { workload, seed, evidence })?;
+        let failure =
+            row.is_failure().then_some(Failure { workload, seed, evidence, exposure: None })?;
         Some((Observed::new(base, trial, (&row, anomaly), failure), row))
     };
     // A script that an earlier release shrank may show a lost write as a stale read, and without its cause.
@@ -364,11 +365,14 @@ fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -
         evidence.or_else(|_| fs::read_to_string(run.join("error.txt"))).unwrap_or_default();
     let is_shrunk = is_first && campaign.has_whole(&shrunk);
     let smallest = if is_shrunk { shrunk } else { whole };
-    let failure = Failure { workload: read_workload(&smallest)?, seed, evidence };
+    let workload = read_workload(&smallest)?;
+    let Measured { repeats, exposure } =
+        Measured::read(&run).filter(|_| is_shrunk).unwrap_or_default();
+    // A smaller workload only replaces the whole one once a run of it has failed.
+    let exposure = exposure.or_else(|| Exposure::of(row, &workload));
+    let failure = Failure { workload, seed, evidence, exposure };
     let mut observed = Observed::new(base, (seed, 0), (row, anomaly), failure);
-    if let Some((saved, repeats)) =
-        observed.saved.as_mut().zip(Repeats::read(&run).filter(|_| is_shrunk))
-    {
+    if let Some(saved) = observed.saved.as_mut().filter(|_| repeats.runs > 0) {
         saved.set_repeats(repeats);
     }
     if let Some(before) = row.faults_before.get(anomaly) {

@@ -18,10 +18,10 @@ use super::regression::are_related;
 use super::remove;
 use super::saved::{Failure, Saved};
 use super::signature::Signature;
-use crate::torture::evidence_of;
 use crate::torture::real::{
     Finished, LiveCampaign, Repeats, few_turns, recordings, shorter, smaller,
 };
+use crate::torture::{Exposure, evidence_of};
 
 /// The further runs of a workload whose first run has shown the finding.
 const CONFIRMATIONS: u64 = 2;
@@ -105,6 +105,7 @@ struct Shown {
     evidence: String,
     /// The directory of one such run.
     dir: PathBuf,
+    exposure: Option<Exposure>,
     repeats: Repeats,
 }
 
@@ -135,12 +136,13 @@ impl Reduction<'_> {
         }
         let best = search.measure(chain)?;
         let Reduction { workload: base, seed, .. } = search.of;
-        let found = best.map(|Shown { workload, signature, evidence, repeats, .. }| {
-            let failure = Failure { workload: workload.clone(), seed, evidence };
-            let mut saved = Saved::new(signature, failure, base, seed, 0);
-            saved.set_repeats(repeats);
-            (workload, saved)
-        });
+        let found =
+            best.map(|Shown { workload, signature, evidence, exposure, repeats, .. }| {
+                let failure = Failure { workload: workload.clone(), seed, evidence, exposure };
+                let mut saved = Saved::new(signature, failure, base, seed, 0);
+                saved.set_repeats(repeats);
+                (workload, saved)
+            });
         Ok(Reduced { runs: search.runs, is_cut_short: search.is_cut_short, found })
     }
 }
@@ -282,12 +284,14 @@ impl Search<'_> {
             };
             repeats[place].runs += u64::from(has_ended);
             self.runs += u64::from(has_ended);
+            let exposure = run.as_ref().and_then(|run| Exposure::of(&run.row, workloads[place]));
             let found = run.and_then(|run| self.finding_in(&run, workloads[place]));
             repeats[place].failures += u64::from(found.is_some());
             match found.filter(|_| all[place].is_none()) {
                 Some((signature, evidence)) => {
                     let (workload, repeats) = (workloads[place].clone(), Repeats::default());
-                    all[place] = Some(Shown { workload, signature, evidence, dir, repeats });
+                    all[place] =
+                        Some(Shown { workload, signature, evidence, dir, exposure, repeats });
                 }
                 None => remove(&dir)?,
             }

@@ -27,7 +27,7 @@ use super::signature::Signature;
 use super::{Known, remove, write_json};
 use crate::listed;
 use crate::torture::real::{Finished, LiveCampaign, Repeats, draw_turn};
-use crate::torture::{CaveatsOfRuns, Row, Search, evidence_of, reproduction, run_trial};
+use crate::torture::{CaveatsOfRuns, Exposure, Row, Search, evidence_of, reproduction, run_trial};
 
 pub use self::read::{Tests, Unreadable};
 
@@ -292,6 +292,14 @@ impl RegressionTest {
         self.fails(row) && (failures.is_empty() || !failures.iter().all(is_other_known))
     }
 
+    /// Why a real run without this bug does not count, if it has done far less than the run of the same workload that failed.
+    fn shortfall(&self, row: &Row, workload: &Workload) -> Option<String> {
+        let is_saved_run = self.exact.is_some() && *workload == self.workload;
+        let failed = self.saved.as_ref()?.finding.exposure.as_ref().filter(|_| is_saved_run)?;
+        // An inconclusive run has a reason of its own, and may hide a violation.
+        Exposure::of(row, workload).filter(|_| row.inconclusive.is_none())?.shortfall(failed)
+    }
+
     /// The first seed of further runs, and their number of operations.
     fn trial(&self) -> (Seed, u64) {
         let record = self.saved.as_ref().map(|saved| &saved.finding);
@@ -323,7 +331,8 @@ impl RegressionTest {
         if let Some((workload, seed)) = self.exact.clone() {
             let (row, evidence) = simulated(&workload, seed, cancel);
             if self.fails(&row) {
-                let mut observed = self.observed(&row, Failure { workload, seed, evidence });
+                let mut observed =
+                    self.observed(&row, Failure { workload, seed, evidence, exposure: None });
                 // A shrunk run may show its finding as another anomaly, such as a stale read as a lost write.
                 if let Some(Saved { finding, .. }) = &self.saved
                     && are_related(&finding.signature.anomaly, &observed.signature.anomaly)
@@ -349,8 +358,12 @@ impl RegressionTest {
                     None,
                     Effort::until(cancel),
                 );
-                let failure =
-                    Failure { workload: variant.0, seed: variant.1, evidence: String::new() };
+                let failure = Failure {
+                    workload: variant.0,
+                    seed: variant.1,
+                    evidence: String::new(),
+                    exposure: None,
+                };
                 return done.failing(shrunk.unwrap_or_else(|| self.observed(&row, failure)));
             }
             done.add(&row, base);
@@ -417,6 +430,7 @@ impl RegressionTest {
                     Some(run) if self.is_failed_by(run, workload) => {
                         has_failed.store(true, Relaxed);
                     }
+                    Some(run) if self.shortfall(&run.row, workload).is_some() => {}
                     Some(run) if run.row.inconclusive.is_none() => _ = passed.fetch_add(1, Relaxed),
                     _ => {}
                 }
@@ -435,14 +449,23 @@ impl RegressionTest {
                 if let Some(run) = &run {
                     done.caveats.add(&run.row);
                 }
+                let shortfall = (run.as_ref())
+                    .filter(|run| !self.is_failed_by(run, &workload))
+                    .and_then(|run| self.shortfall(&run.row, &workload));
                 match run {
+                    _ if let Some(why) = shortfall => {
+                        done.untested = Some(Gap::Untested(why));
+                        remove(&dir)?;
+                    }
                     Some(run) if self.fails(&run.row) && !self.is_failed_by(&run, &workload) => {
                         done.add_known(&run.row);
                         remove(&dir)?;
                     }
                     Some(run) if self.fails(&run.row) && done.failure.is_none() => {
-                        let observed = self
-                            .observed(&run.row, Failure { workload, seed, evidence: run.evidence });
+                        let (exposure, evidence) =
+                            (Exposure::of(&run.row, &workload), run.evidence);
+                        let observed =
+                            self.observed(&run.row, Failure { workload, seed, evidence, exposure });
                         done.failure = Some(Observed { run: Some(dir), ..observed });
                     }
                     run => {

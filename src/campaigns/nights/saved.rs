@@ -17,6 +17,7 @@ use toml::Table;
 use super::signature::{Signature, state_faults};
 use super::{create_dir, toml_files, write};
 use crate::damaged::unless_damaged;
+use crate::torture::Exposure;
 use crate::torture::real::Repeats;
 
 /// The first and the last line of the file. Most beginnings of a finding are valid workloads without its bug, so only
@@ -51,6 +52,9 @@ pub struct Record {
     /// How often its own workload has shown it again, which only real nodes leave open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats: Option<Repeats>,
+    /// What a real run of its workload has done that showed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) exposure: Option<Exposure>,
     /// A shorter workload that some files have. It was never seen to fail, so no test runs it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     quick: String,
@@ -64,6 +68,7 @@ pub(super) struct Failure {
     pub(super) workload: Workload,
     pub(super) seed: Seed,
     pub(super) evidence: String,
+    pub(super) exposure: Option<Exposure>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -85,7 +90,7 @@ impl Saved {
         found_by: Seed,
         ops: u64,
     ) -> Self {
-        let Failure { mut workload, seed, evidence } = failure;
+        let Failure { mut workload, seed, evidence, exposure } = failure;
         workload.script = workload.script.map(|script| script.lenient());
         let search = if base.existing().is_some() || base.has_fixed_steps() {
             Table::new()
@@ -96,6 +101,7 @@ impl Saved {
         let finding = Record {
             version: VERSION,
             repeats: None,
+            exposure,
             quick: String::new(),
             signature,
             expect: without_bug(base).name().to_owned(),

@@ -3,6 +3,7 @@
 //! Both share the plan, the store, the tally and the headline, which are here.
 
 mod caveats;
+mod exposure;
 mod findings;
 mod headline;
 mod impact;
@@ -19,6 +20,7 @@ mod unnamed;
 
 pub(crate) use caveats::CaveatsOfRuns;
 pub use caveats::is_covered_by_other_runs;
+pub(crate) use exposure::Exposure;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
 pub(crate) use headline::with_reservations;

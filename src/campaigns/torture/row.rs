@@ -78,6 +78,9 @@ pub(super) struct Circumstances {
     /// How many faults of each kind were seen to take effect on real nodes.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) injected: BTreeMap<String, u64>,
+    /// How many operations succeeded on real nodes. Rows before version 8 do not say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) successes: Option<u64>,
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) was_overloaded: bool,
     /// Only real runs have their own.

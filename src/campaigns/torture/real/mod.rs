@@ -63,6 +63,7 @@ pub(crate) use offered::strongest_variant;
 pub use outline::Outline;
 pub use probe::only_probed;
 pub use scope::{CutOff, Scope};
+pub(crate) use shrink::Measured;
 pub use shrink::Repeats;
 pub(crate) use shrink::{few_turns, recordings, shorter, smaller};
 pub use trials::{Choices, Limits};

@@ -216,6 +216,7 @@ fn finished(
     let mut row = Row::of(&summary, seed, ops).with_impact(impact);
     let known = row.circumstances.get_or_insert_default();
     (known.caveats, known.injected) = (Some(verdict.caveats), injected);
+    known.successes = Some(summary.evidence.outcomes.values().map(|outcomes| outcomes.ok).sum());
     known.quorums = checked.evidence.quorums;
     known.reached.clone_from(&checked.evidence.reached);
     if workload.is_probe() {

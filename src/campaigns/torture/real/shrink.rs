@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::folder::{SCHEDULE, SUSPECTS};
 use super::{Finished, LiveCampaign, read_variant, read_workload, run_dir, saved_as};
 use crate::log_words::is_same_crash;
-use crate::torture::{CampaignStore, Group};
+use crate::torture::{CampaignStore, Exposure, Group};
 
 /// Real runs are not deterministic, so a smaller workload has this many runs to show the finding.
 const ATTEMPTS: u64 = 2;
@@ -39,12 +39,20 @@ impl fmt::Display for Repeats {
     }
 }
 
-impl Repeats {
+/// What the runs of a shrunk workload have shown.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Measured {
+    #[serde(flatten)]
+    pub(crate) repeats: Repeats,
+    /// That of one which has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) exposure: Option<Exposure>,
+}
+
+impl Measured {
     /// Those of the shrunk workload of a run.
     pub(crate) fn read(run: &Path) -> Option<Self> {
-        serde_json::from_slice(&fs::read(run.join(REPEATS)).ok()?)
-            .ok()
-            .filter(|it: &Self| it.runs > 0)
+        serde_json::from_slice(&fs::read(run.join(REPEATS)).ok()?).ok()
     }
 }
 
@@ -131,6 +139,7 @@ impl LiveCampaign {
             || deadline.map_or(Duration::MAX, |end| end.saturating_duration_since(Instant::now()));
         // The time of the last runs.
         let mut took = Duration::ZERO;
+        let mut exposure = None;
         while done < runs && left() > took && !self.cancel.is_requested() {
             if done >= runs - runs / 3 || left() < (begun.elapsed() / 2).max(2 * took) {
                 search.candidates.clear();
@@ -146,16 +155,18 @@ impl LiveCampaign {
             {
                 real.spec_mut().secrets = original.spec.secrets.clone();
             }
-            search.learn(self.repeat(&workload, count, store, group)?);
+            let measured = self.repeat(&workload, count, store, group)?;
+            search.learn(measured.repeats);
+            // A workload that has failed is the best one from now on.
+            exposure = measured.exposure.or(exposure);
             (done, took) = (done + count, before.elapsed());
             // If it is stopped before it has learned anything, the next command tries again.
             if search.best != first
                 || search.repeats.runs > 0
                 || done == runs && !self.cancel.is_requested()
             {
-                replace(&dir.join(REPEATS), |out| {
-                    Ok(serde_json::to_writer(out, &search.repeats)?)
-                })?;
+                let measured = Measured { repeats: search.repeats, exposure: exposure.clone() };
+                replace(&dir.join(REPEATS), |out| Ok(serde_json::to_writer(out, &measured)?))?;
                 store.save(&name, &workload_file::text(&search.best, Some(group.seed)))?;
             }
         }
@@ -169,20 +180,19 @@ impl LiveCampaign {
         count: u64,
         store: &CampaignStore,
         group: &Group,
-    ) -> Result<Repeats> {
+    ) -> Result<Measured> {
         let (dir, crash) = (
             store.file("runs/shrinking"),
             fs::read_to_string(run_dir(store, group.seed).join("error.txt")).unwrap_or_default(),
         );
-        let shows_it = |run: Finished| {
+        let shows_it = |run: &&Finished| {
             run.row.is_failure()
                 && run.row.found.contains(&group.finding)
                 && (group.finding != NODE_FAILURE || is_same_crash(&crash, &run.evidence))
         };
-        let run = |number: u64| {
-            self.run(workload, group.seed, &dir.join(number.to_string())).ok()?.map(shows_it)
-        };
-        let shown: Vec<bool> = thread::scope(|scope| {
+        let run =
+            |number: u64| self.run(workload, group.seed, &dir.join(number.to_string())).ok()?;
+        let runs: Vec<Finished> = thread::scope(|scope| {
             let threads: Vec<_> =
                 (0..count).map(|number| scope.spawn(move || run(number))).collect();
             threads
@@ -191,9 +201,10 @@ impl LiveCampaign {
                 .collect()
         });
         fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
-        Ok(Repeats {
-            failures: shown.iter().filter(|it| **it).count() as u64,
-            runs: shown.len() as u64,
+        let failed: Vec<&Finished> = runs.iter().filter(shows_it).collect();
+        Ok(Measured {
+            repeats: Repeats { failures: failed.len() as u64, runs: runs.len() as u64 },
+            exposure: failed.first().and_then(|run| Exposure::of(&run.row, workload)),
         })
     }
 }
