@@ -26,7 +26,6 @@ mod database;
 pub mod driver;
 pub mod files;
 pub mod install;
-pub mod interned;
 mod lists;
 pub mod own_server;
 pub mod settings;

@@ -260,9 +260,8 @@ fn a_run_is_described_by_a_value() {
     let src = root().join("src");
     let writers = ["workload/write.rs", "run/store/workload_file.rs"];
     for (path, text) in files(&src) {
-        // These keep each distinct value once, so their memory does not grow with the number of runs.
-        let interners = ["databases/interned.rs", "harness/object/own.rs"];
-        if is_test(&path) || interners.iter().any(|file| path.ends_with(file)) {
+        // It keeps each distinct value once, so its memory does not grow with the number of runs.
+        if is_test(&path) || path.ends_with("support/interned.rs") {
             continue;
         }
         let mut forbidden = vec!["leak(", ".setup()"];
@@ -464,9 +463,8 @@ fn only_maud_writes_markup() {
         writers += usize::from(text.contains("html! {"));
         let is_trusted = trusted.iter().any(|file| path.ends_with(file));
         for line in without_tests(&text).lines() {
-            let only_reads = [".matches(\"<", "_matches(\"<", ".contains(\"<"]
-                .iter()
-                .any(|call| line.contains(call));
+            let only_reads =
+                [".matches(\"<", ".contains(\"<"].iter().any(|call| line.contains(call));
             let is_template = line.contains("include_str!")
                 && [".html", ".svg"].iter().any(|it| line.contains(it));
             if has_tag(line) && !only_reads

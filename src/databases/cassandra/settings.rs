@@ -4,13 +4,13 @@ use quorate_harness::promise::{Condition, Promise};
 use quorate_harness::protocol::{Cost, Level, Protocol};
 use quorate_harness::quorum::{Formula, NodeSet, Zone};
 use quorate_harness::runbook::Nodetool;
+use quorate_harness::support::interned;
 use quorate_harness::support::time::MILLISECOND;
 use quorate_harness::uses::Use::{NotModelled, Used, WithoutBearing};
 use quorate_harness::uses::{Bearing, Uses};
 
 use super::upkeep::{self, GC_GRACE, HINT_WINDOW, TIMESTAMPS, TOMBSTONE_GC};
 use crate::cluster::Unknown;
-use crate::interned;
 use crate::settings::behaviour::{Behaviour, Growth, OtherDefault, spread};
 use crate::settings::safe::SafeSetting;
 use crate::settings::table::{DatabaseSetting, Settings, Size, Value};

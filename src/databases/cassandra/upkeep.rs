@@ -2,10 +2,10 @@
 
 use quorate_harness::protocol::promise::Condition;
 use quorate_harness::protocol::{Replacement, Upkeep};
+use quorate_harness::support::interned;
 use quorate_harness::support::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::support::wording::counted;
 
-use crate::interned;
 use crate::settings::behaviour::{Meaning, word};
 use crate::settings::{Assumption, DatabaseSetting, DatabaseSettings, Value};
 

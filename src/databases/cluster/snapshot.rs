@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use quorate_harness::support::interned;
 use serde::{Deserialize, Serialize};
 
 use super::spec::ClusterSpec;
 use super::view::{Discovered, Peer, View};
-use crate::interned;
 use crate::topology::Node;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use quorate_harness::protocol::promise::Condition;
+use quorate_harness::support::interned;
 
 use crate::cluster::Replication;
 use crate::cluster::own_server::{Chosen, OwnServer};
 use crate::cluster::spec::ClusterSpec;
-use crate::interned;
 use crate::settings::behaviour::Behaviour;
 use crate::settings::quorum_store::{self, QuorumStore, Repair};
 use crate::settings::registry::described;

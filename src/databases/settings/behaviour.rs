@@ -4,6 +4,7 @@ use quorate_harness::promise::{Promise, Survived};
 use quorate_harness::protocol::{Configuration, Cost, NODE_COUNT_MAX, Upkeep};
 use quorate_harness::quorum::Formula;
 use quorate_harness::runbook::Nodetool;
+use quorate_harness::support::interned;
 
 use super::table::same;
 use super::{
@@ -12,7 +13,6 @@ use super::{
 use crate::cluster::own_server::OwnServer;
 use crate::cluster::view::View;
 use crate::cluster::{Deployment, Replication};
-use crate::interned;
 use crate::topology::{Layout, Placement, ReplicaSet, Replicas, Role, Rules, Spread, Topology};
 
 /// Settings by name, as a user gave them.

@@ -3,11 +3,11 @@
 use quorate_harness::promise::{Survived, copies, survived};
 use quorate_harness::protocol::Configuration;
 use quorate_harness::quorum::{Formula, Rule};
+use quorate_harness::support::interned;
 
 use super::behaviour::Behaviour;
 use super::table::Size;
 use super::{DatabaseSettings, Model, Settings, registry};
-use crate::interned;
 use crate::topology::{Replicas, Rules};
 
 pub fn system_of(config: &Configuration, title: &str) -> &'static Settings {

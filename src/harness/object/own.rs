@@ -1,22 +1,19 @@
 //! How the operations of an object that a workload declares are drawn and sent.
 
-use std::sync::{PoisonError, RwLock};
-
 use quorate_checker::{Datum, Object as Model};
 use rand::RngExt as _;
 
 use super::{Call, Draw, Drawn, ObjectKind, Returns, Words};
 use crate::client::{Action, OwnAction};
 use crate::protocol::{OwnFunction, OwnObject, Value};
+use crate::support::interned;
 use crate::support::rng::Rng;
 
-/// The kinds that have been made, each with its functions. A process only meets a few.
-static KINDS: RwLock<Vec<(&[OwnFunction], &ObjectKind)>> = RwLock::new(Vec::new());
-
-fn kind_of(functions: &'static [OwnFunction]) -> ObjectKind {
+fn kind_of(&OwnObject { functions, ref text, .. }: &OwnObject) -> ObjectKind {
     let call = |function: &OwnFunction| {
         let names = function.arguments.iter().map(|(name, _)| *name);
-        let fields = Vec::from_iter(["key"].into_iter().chain(names)).leak();
+        let fields = Vec::from_iter(["key"].into_iter().chain(names));
+        let fields = interned::value(&fields.join(" "), fields).as_slice();
         let returns = if function.reads { Returns::OfOwnRead } else { Returns::OfOwnChange };
         Call::new(function.name, function.name, fields, returns)
     };
@@ -24,7 +21,7 @@ fn kind_of(functions: &'static [OwnFunction]) -> ObjectKind {
     let reads = functions.iter().filter(|function| function.reads);
     let read = reads.min_by_key(|function| function.arguments.len()).expect("`new` has found one");
     ObjectKind {
-        calls: Vec::from_iter(functions.iter().map(call)).leak(),
+        calls: interned::value(text, Vec::from_iter(functions.iter().map(call))).as_slice(),
         read: Action::Modelled(OwnAction { function: read, seed: 0, unique: 0 }),
         draw: Draw::Own(functions),
         // This keeps states small, and few operations of unknown outcome on each key.
@@ -44,19 +41,12 @@ impl OwnObject {
         declared: toml::Table,
     ) -> Option<Self> {
         let has = |reads: bool| functions.iter().any(|function| function.reads == reads);
-        (has(true) && has(false)).then_some(Self { name, model, functions, declared })
+        let text = format!("{name}\n{declared}");
+        (has(true) && has(false)).then_some(Self { name, model, functions, declared, text })
     }
 
     pub(super) fn kind(&self) -> &'static ObjectKind {
-        let made = KINDS.read().unwrap_or_else(PoisonError::into_inner);
-        let kind =
-            made.iter().find(|(own, _)| std::ptr::eq(*own, self.functions)).map(|(_, kind)| *kind);
-        drop(made);
-        kind.unwrap_or_else(|| {
-            let kind = &*Box::leak(Box::new(kind_of(self.functions)));
-            KINDS.write().unwrap_or_else(PoisonError::into_inner).push((self.functions, kind));
-            kind
-        })
+        interned::made(&self.text, || kind_of(self))
     }
 
     /// Its first operation that changes it, with this as its unique value.

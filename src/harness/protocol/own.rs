@@ -15,6 +15,8 @@ pub struct OwnObject {
     pub functions: &'static [OwnFunction],
     /// Its table in the workload.
     pub declared: toml::Table,
+    /// Its name and that table, by which what follows from them is interned.
+    pub(crate) text: String,
 }
 
 /// One of its operations.

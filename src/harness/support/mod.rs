@@ -2,6 +2,7 @@
 
 pub mod escape;
 pub mod feature;
+pub mod interned;
 pub mod rng;
 pub mod statistics;
 pub mod text;

@@ -243,8 +243,9 @@ impl Found {
             let mut ranks = (line, setting.mentions(line.text(), is_named));
             if let Some(next) = lines.get(index + 1).filter(|_| ranks.1.is_empty()).filter(goes_on)
             {
-                let name =
-                    line.text().trim_end_matches("</name>").trim_end_matches(['=', '(', ',', ' ']);
+                let closed = line.text().strip_suffix('>').and_then(|text| text.rsplit_once("</"));
+                let name = closed.map_or(line.text(), |(before, _)| before);
+                let name = name.trim_end_matches(['=', '(', ',', ' ']);
                 ranks = (next, setting.mentions(&format!("{name} = {}", next.text()), is_named));
             }
             let has_level =

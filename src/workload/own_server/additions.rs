@@ -7,11 +7,11 @@ use quorate_databases::cluster::own_server::{
     Additions, MustReach, OwnRule, SharedService, command_of,
 };
 use quorate_databases::cluster::spec::ClusterSpec;
-use quorate_databases::interned;
 use quorate_databases::own_server::functions;
 use quorate_harness::client::Action;
 use quorate_harness::nemesis::{FaultKind, OwnEffect};
 use quorate_harness::protocol::{Object, named, typed};
+use quorate_harness::support::interned;
 use quorate_harness::support::time::parse_duration;
 use regex::Regex;
 use serde::Deserialize;

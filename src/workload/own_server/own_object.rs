@@ -1,8 +1,8 @@
 //! An entry of `server.objects` that declares an object with its operations and its model.
 
-use quorate_databases::interned;
 use quorate_harness::client::ONLY_ARGUMENT;
 use quorate_harness::protocol::{Argument, Object, OwnFunction, OwnObject, typed};
+use quorate_harness::support::interned;
 use serde::Deserialize;
 
 pub(super) const FORM: &str =

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use quorate_harness::nemesis::FaultKind;
 use quorate_harness::protocol::Object;
+use quorate_harness::support::interned;
 use regex::Regex;
-
-use crate::interned;
 
 #[derive(Debug, Clone, Default)]
 pub struct Additions {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::interned;
+use quorate_harness::support::interned;
 
 /// The values that were chosen for some settings, by name. Several values of one setting have commas between them.
 pub type Chosen = BTreeMap<String, String>;

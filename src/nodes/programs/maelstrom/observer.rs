@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc::Sender;
 
-use quorate_databases::interned;
 use quorate_harness::nemesis::Link;
 use quorate_harness::protocol::{NodeId, NodeSet};
+use quorate_harness::support::interned;
 use quorate_harness::support::time::{Nanos, SECOND};
 
 use crate::world::Event;

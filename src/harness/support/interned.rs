@@ -15,14 +15,24 @@ pub fn text(text: &str) -> &'static str {
 
 /// The same for a value that a name stands for. Of each type, only the first value with that name is kept.
 pub fn value<T: Any + Send + Sync>(name: &str, value: T) -> &'static T {
+    made(name, || value)
+}
+
+/// Like [`value`], for one that is only made if it is not kept yet. Making it may intern others.
+pub fn made<T: Any + Send + Sync>(name: &str, make: impl FnOnce() -> T) -> &'static T {
     type Kept = &'static (dyn Any + Send + Sync);
     static VALUES: Mutex<BTreeMap<String, Vec<Kept>>> = Mutex::new(BTreeMap::new());
-    let mut values = VALUES.lock().unwrap_or_else(PoisonError::into_inner);
-    let named = values.entry(name.to_owned()).or_default();
-    if let Some(known) = named.iter().copied().find_map(<dyn Any + Send + Sync>::downcast_ref) {
-        return known;
-    }
-    let kept: &'static T = Box::leak(Box::new(value));
-    named.push(kept);
-    kept
+    let lock = || VALUES.lock().unwrap_or_else(PoisonError::into_inner);
+    let among = |named: &Vec<Kept>| named.iter().find_map(|&kept| kept.downcast_ref());
+    let known = lock().get(name).and_then(among);
+    known.unwrap_or_else(|| {
+        let (value, mut values) = (make(), lock());
+        let named = values.entry(name.to_owned()).or_default();
+        // Another thread may have been quicker.
+        among(named).unwrap_or_else(|| {
+            let kept: &'static T = Box::leak(Box::new(value));
+            named.push(kept);
+            kept
+        })
+    })
 }
