@@ -6,8 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_harness::client::Action;
-use quorate_harness::generator::{Arrival, Arrivals, Function};
+use quorate_harness::generator::{Arrival, Function};
 use quorate_harness::nemesis::{Fault, FaultAction, FaultKind};
 use quorate_harness::protocol::{Key, NodeId, NodeSet};
 use quorate_harness::support::rng::Seed;
@@ -16,8 +15,8 @@ use quorate_harness::world::World;
 use quorate_workload::Workload;
 
 use super::dispatch::{Dispatcher, dispatch};
-use super::loss::{Missing, count, search};
-use super::{AnyWorld, Ended, Load, RunError, Runner, Watch, connect, unmeasured, write_keys};
+use super::loss::{Missing, count, lasting_writers, search};
+use super::{AnyWorld, Ended, Load, RunError, Runner, Watch, unmeasured};
 use crate::record::Recorder;
 use crate::runner::runbook::await_upkeep;
 use crate::runner::{Run, ending, real};
@@ -223,22 +222,9 @@ pub fn time_failovers(
     // A failover and its recovery take at most four waits.
     let keys =
         (4.0 * f64::from(repeats.count) * repeats.rate * waited as f64 / SECOND as f64) as u32;
-    let arrivals =
-        Arrivals { all: Vec::new(), warm_up: 0, window: 0..0, keys: keys.clamp(1, 1 << 24) };
-    let unused = Load {
-        arrivals,
-        first_key: load.first_key + load.arrivals.keys,
-        routing: load.routing.clone(),
-        ..*load
-    };
+    let unused = load.with_unused_keys(keys.clamp(1, 1 << 24));
     let mut runner = Runner::new(workload, seed, world, Recorder::new(None));
-    let mut clients = Dispatcher::new(load, workload.clients.count, n);
-    connect(&mut runner, &mut clients, load, watch)?;
-    if Action::read_of(workload.clients.registers.object) == Action::Read {
-        clients = Dispatcher::new(&unused, workload.clients.count, n);
-    } else {
-        write_keys(&mut runner, &mut clients, load, watch)?;
-    }
+    let clients = lasting_writers(&mut runner, workload, [load, &unused], watch)?;
     let mut stream = Stream { clients, rate: repeats.rate, sent: 0 };
     let mut all = Failovers {
         downtimes: Vec::new(),

@@ -85,6 +85,35 @@ impl Phase for Searching<'_> {
     }
 }
 
+impl Load {
+    /// The same without arrivals, and with so many keys that no run has used.
+    pub(super) fn with_unused_keys(&self, keys: u32) -> Self {
+        Self {
+            arrivals: Arrivals { all: Vec::new(), warm_up: 0, window: 0..0, keys },
+            first_key: self.first_key + self.arrivals.keys,
+            routing: self.routing.clone(),
+            ..*self
+        }
+    }
+}
+
+/// Connects clients whose writes replace nothing: they use a new register each, or append to the logs of `load`.
+pub(super) fn lasting_writers<'l>(
+    runner: &mut Runner<'_, impl AnyWorld>,
+    workload: &Workload,
+    [load, unused]: [&'l Load; 2],
+    watch: Watch<'_>,
+) -> Result<Dispatcher<'l>, RunError> {
+    let clients_of = |load| Dispatcher::new(load, workload.clients.count, workload.config.n);
+    let mut clients = clients_of(load);
+    connect(runner, &mut clients, load, watch)?;
+    if Action::read_of(workload.clients.registers.object) == Action::Read {
+        return Ok(clients_of(unused));
+    }
+    write_keys(runner, &mut clients, load, watch)?;
+    Ok(clients)
+}
+
 /// Fails the leader, or else the last node with clients. `load` gives the routing, and the keys of logs.
 pub fn count_lost_writes(
     world: &mut dyn World,
@@ -94,21 +123,9 @@ pub fn count_lost_writes(
     watch: Watch<'_>,
 ) -> Result<(Run, LostWrites), RunError> {
     let (n, timeout) = (workload.config.n, workload.sim.timeout);
-    let arrivals = Arrivals { all: Vec::new(), warm_up: 0, window: 0..0, keys: 2 * WRITES };
-    let unused = Load {
-        arrivals,
-        first_key: load.first_key + load.arrivals.keys,
-        routing: load.routing.clone(),
-        ..*load
-    };
+    let unused = load.with_unused_keys(2 * WRITES);
     let mut runner = Runner::new(workload, seed, world, Recorder::new(None));
-    let mut clients = Dispatcher::new(load, workload.clients.count, n);
-    connect(&mut runner, &mut clients, load, watch)?;
-    if Action::read_of(workload.clients.registers.object) == Action::Read {
-        clients = Dispatcher::new(&unused, workload.clients.count, n);
-    } else {
-        write_keys(&mut runner, &mut clients, load, watch)?;
-    }
+    let mut clients = lasting_writers(&mut runner, workload, [load, &unused], watch)?;
     clients.acknowledged = Some(Missing::new());
     write_evenly(&mut runner, &mut clients, load, 0, watch)?;
 
