@@ -145,7 +145,7 @@ impl CalibrateArgs {
             CampaignStore::open_for(dir, &CampaignManifest::of_plan(&plan), &plan.workloads)?;
         let done = (Tally::of(&plan.workloads, &rows), &mut rows);
         let (choices, quiet) = (&Choices::default(), self.output.hides_progress());
-        live::run(&campaign, &plan, &mut store, done, (None, None), choices, quiet)?;
+        live::run(&campaign, &plan, &mut store, done, (&|_| true, None), choices, quiet)?;
         Ok(calibrate::real::rates(&subjects, &rows, runs))
     }
 

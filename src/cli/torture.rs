@@ -61,7 +61,7 @@ pub(super) struct TortureArgs {
     /// Time limit, such as 30m, which shrinking may exceed by a tenth or by 5s; if it ends the campaign before --runs, the result is inconclusive.
     #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
-    /// End the campaign at its first failure, and shrink that.
+    /// End the campaign at its first failure, and shrink that. Settings that miss a requirement only get a short search.
     #[arg(long, conflicts_with = "known")]
     fail_fast: bool,
     /// Number of operations per simulated run (default: 1000).

@@ -167,6 +167,11 @@ fn fail_fast_only_ends_a_campaign_that_fails() {
     let shell = Shell::new();
     let text = shell.quorate("torture -n 3 -r 1 -w 1 --runs 1M --fail-fast").ends(1).out;
     assert!(text.contains("--fail-fast has ended it") && text.contains("-shrunk.toml"), "{text}");
+    let text = shell.quorate("torture mongodb --ops 50 --time-limit 1h --fail-fast").ends(1).out;
+    assert!(
+        text.contains("Misses a requirement") && text.contains("--fail-fast has ended it"),
+        "{text}"
+    );
     assert!(shell.quorate("torture --runs 3 --fail-fast").ends(0).out.contains("in 3 runs"));
 }
 

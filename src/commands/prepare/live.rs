@@ -103,28 +103,23 @@ fn usual_jobs(workloads: &[Workload]) -> usize {
     workloads.iter().map(jobs).min().unwrap_or(1).clamp(1, JOBS_MAX)
 }
 
-/// Runs the trials that are not among `rows` and their tally yet, and shows the progress. From `shrink_from` on, a failure
-/// leaves the remaining time to shrinking.
+/// Runs the trials that are not among `rows` and their tally yet, for as long as `goes_on` says so, and shows the progress.
 pub fn run(
     campaign: &LiveCampaign,
     plan: &Plan,
     store: &mut CampaignStore,
     (tally, rows): (Tally, &mut Vec<Row>),
-    (shrink_from, deadline): (Option<Instant>, Option<Instant>),
+    (goes_on, deadline): (&dyn Fn(&Tally) -> bool, Option<Instant>),
     choices: &Choices,
     quiet: bool,
 ) -> Result<Tally> {
-    let goes_on = |tally: &Tally| {
-        shrink_from.is_none_or(|from| Instant::now() < from)
-            || !tally.groups.iter().any(|group| group.is_failure)
-    };
     let mut progress = Progress::begin("running", None, quiet);
     campaign.continue_from(
         tally,
         plan,
         store,
         rows,
-        Limits { goes_on: &goes_on, deadline, choices },
+        Limits { goes_on, deadline, choices },
         &mut |tally| {
             let found: u64 = tally.groups.iter().map(|group| group.count).sum();
             progress

@@ -251,11 +251,6 @@ impl Torture {
         night(self, tests, nights)
     }
 
-    /// Whether `--fail-fast` ends a campaign with this tally.
-    fn ends_at(&self, tally: &Tally) -> bool {
-        self.fail_fast && tally.groups.iter().any(|group| group.is_failure)
-    }
-
     fn choices(&self, label: &str) -> Choices {
         Choices {
             activities: self.activity.clone(),
@@ -342,8 +337,8 @@ fn night(args: &Torture, tests: &[Resolved], nights: &Nights) -> Result<(Reporte
         torture::real::pass_on_schedules(archive.dir(), &dir)?;
     }
 
-    let trials =
-        Trials { args, plan: &plan, real, choices: args.choices(&about.label), interrupt, begun };
+    let (choices, misses_requirement) = (args.choices(&about.label), !about.shortfalls.is_empty());
+    let trials = Trials { args, plan: &plan, real, choices, misses_requirement, interrupt, begun };
     if args.shard.number == 1 {
         suite.add_archive(nights, &plan)?;
         trials.run_regression_tests(&mut suite, &dir)?;

@@ -15,7 +15,7 @@ use crate::night::outcome::Unsaved;
 use crate::night::suite::Suite;
 use crate::prepare::live;
 use crate::progress::Progress;
-use crate::torture::Torture;
+use crate::torture::{Torture, USUAL_RUNS};
 
 /// The tally of all trials in a store, and [`Outcome::time`].
 pub(super) type TimedTally = (Tally, Option<[Duration; 2]>);
@@ -26,6 +26,8 @@ const SHRINKING_MAX: Duration = Duration::from_mins(20);
 /// A campaign may exceed its time limit by a tenth, or by this time.
 const OVERRUN_MIN: Duration = Duration::from_secs(5);
 
+const FAILED_FAST: &str = "--fail-fast has ended it";
+
 /// The runs of one command, which share its time limit.
 pub(super) struct Trials<'a> {
     pub args: &'a Torture,
@@ -33,6 +35,8 @@ pub(super) struct Trials<'a> {
     /// How to run the plan if its nodes are real.
     pub real: Option<LiveCampaign>,
     pub choices: Choices,
+    /// Whether some settings fail the campaign, whatever its runs find.
+    pub misses_requirement: bool,
     pub interrupt: Interrupt,
     pub begun: Instant,
 }
@@ -60,8 +64,10 @@ impl Trials<'_> {
         stop: Option<Stop>,
     ) -> Option<String> {
         match store.manifest().missing_runs(tally, stop) {
-            Some(_) if stop.is_none() && self.args.ends_at(tally) => {
-                Some("--fail-fast has ended it".to_owned())
+            Some(_) if stop.is_none() && self.ends_at(tally) => Some(FAILED_FAST.to_owned()),
+            // Its settings may have been accepted, and so few runs must not pass for a whole night.
+            None if self.args.runs.is_none() && self.has_looked_enough(tally) => {
+                Some(FAILED_FAST.to_owned())
             }
             None if self.real.is_some() && self.args.runs.is_none() && stop.is_some() => {
                 torture::real::only_probed(store, self.plan, &stored.rows)
@@ -70,11 +76,20 @@ impl Trials<'_> {
         }
     }
 
+    /// Whether `--fail-fast` ends a campaign with this tally.
+    fn ends_at(&self, tally: &Tally) -> bool {
+        self.args.fail_fast && has_failure(tally) || self.has_looked_enough(tally)
+    }
+
+    /// If the settings already miss a requirement, `--fail-fast` only looks briefly for a counterexample.
+    fn has_looked_enough(&self, tally: &Tally) -> bool {
+        let each = if self.real.is_some() { 1 } else { USUAL_RUNS };
+        let enough = each * self.plan.workloads.len() as u64;
+        self.args.fail_fast && self.misses_requirement && tally.trials >= enough
+    }
+
     /// When a campaign with a failure turns to shrinking it. One that owes a number of runs does these first.
     fn shrink_from(&self) -> Option<Instant> {
-        if self.args.fail_fast {
-            return Some(self.begun);
-        }
         let shrinks = self.args.runs.is_none()
             && self.args.shrink_runs != Some(0)
             && !self.plan.workloads.iter().any(|workload| workload.target.is_existing());
@@ -105,24 +120,28 @@ impl Trials<'_> {
             Some(real) => {
                 let real = LiveCampaign { cancel: limit.cancel(), ..real };
                 let done = (before, &mut rows);
+                let goes_on = |tally: &Tally| {
+                    let is_time = self.shrink_from().is_some_and(|from| Instant::now() >= from);
+                    !(self.ends_at(tally) || is_time && has_failure(tally))
+                };
                 live::run(
                     &real,
                     plan,
                     store,
                     done,
-                    (self.shrink_from(), self.deadline()),
+                    (&goes_on, self.deadline()),
                     &self.choices,
                     args.is_quiet,
                 )
                 .map(|tally| (tally, None))
             }
-            None => campaign(args, plan, store, before, limit.cancel()),
+            None => campaign(self, store, before, limit.cancel()),
         };
         // Real nodes stop before the limit if no further run fits.
         let is_out_of_time = limit.end()
             || self.real.is_some()
                 && args.time.is_some()
-                && ran.as_ref().is_ok_and(|(tally, _)| tally.trials > 0 && !args.ends_at(tally));
+                && ran.as_ref().is_ok_and(|(tally, _)| tally.trials > 0 && !self.ends_at(tally));
         let stop = if interrupt.pressed() {
             Some(Stop::Interrupted)
         } else {
@@ -146,6 +165,10 @@ impl Trials<'_> {
     }
 }
 
+fn has_failure(tally: &Tally) -> bool {
+    tally.groups.iter().any(|group| group.is_failure)
+}
+
 /// Tallies the stored rows if the trials have ended with a full disk, since the runs before that may have findings.
 pub(super) fn despite_full_disk(
     ran: Result<TimedTally>,
@@ -162,8 +185,7 @@ pub(super) fn despite_full_disk(
 
 /// Runs simulated trials. Also returns [`Outcome::time`], unless there were none left.
 fn campaign(
-    args: &Torture,
-    plan: &Plan,
+    trials @ Trials { args, plan, .. }: &Trials<'_>,
     store: &mut CampaignStore,
     done: Tally,
     cancel: Cancel,
@@ -174,7 +196,7 @@ fn campaign(
     let (mut covered, mut grown) = (done.covered, begun);
     let tally = torture::continue_from(done, plan, args.jobs(), cancel, store, &mut |tally| {
         progress.describe(|| far(plan, tally, before, begun.elapsed()));
-        if args.ends_at(tally) {
+        if trials.ends_at(tally) {
             crate::interrupt::end_limited_work();
         }
         if tally.covered > covered {
@@ -191,10 +213,13 @@ fn far(plan: &Plan, tally: &Tally, before: u64, elapsed: Duration) -> String {
     let rate = (tally.trials - before) as f64 / elapsed.as_secs_f64().max(0.001);
     let failed = tally.groups.iter().filter(|group| group.is_failure).count();
     let plateau = if tally.is_plateau() { ", no new coverage" } else { "" };
+    // A run that ends early at a finding records none.
+    let covered =
+        (tally.covered > 0).then(|| format!(", {} behaviours covered{plateau}", tally.covered));
     format!(
-        "{}{of} runs, {rate:.0} per second, {} of failure, {} behaviours covered{plateau}",
+        "{}{of} runs, {rate:.0} per second, {} of failure{}",
         tally.trials,
         counted(failed as u64, "kind"),
-        tally.covered
+        covered.unwrap_or_default()
     )
 }
