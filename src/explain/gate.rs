@@ -179,7 +179,7 @@ fn full_repairs(workload: &Workload) -> Option<Unknown> {
 fn kept_sessions(assumptions: &[Assumption], required: Option<&Requirements>) -> Option<Unknown> {
     let condition = required.filter(|required| required.usual_reads.is_none())?.condition?;
     let sessions = assumptions.iter().find(|one| one.name == Assumption::SESSIONS)?;
-    let remedy = "a new session can read older data, so call sync before its first read";
+    let remedy = "a new session can read older data, so it must catch up before its first read";
     sessions.matters_for(condition).then(|| Unknown::opaque(sessions.text, remedy).stated())
 }
 

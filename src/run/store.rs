@@ -200,7 +200,7 @@ impl RunDir {
                 ["archive.json", "campaign.json"].iter().any(|it| dir.file(it).is_file());
             let word = quorate_harness::support::escape::shell_path(path);
             let tip = format!(
-                "; it has campaigns, so `quorate report {word}` shows it, and `quorate regress {word}/findings` repeats its findings"
+                "; it has campaigns, so `quorate report {word}` shows it, and `quorate regress {word}/findings` repeats its findings, which are already shrunk"
             );
             bail!(
                 "{} is not a run directory: it has no run.json{}",

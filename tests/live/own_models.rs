@@ -87,7 +87,9 @@ mod slow {
     #[test]
     fn a_violation_and_a_crash_that_need_two_faults_shrink() {
         if is_possible() {
-            assert_shrinks("loses", "after-crash");
+            let shell = assert_shrinks("loses", "after-crash");
+            let line = "regress small.toml --quick";
+            with_flaw(&shell, "starves", line, 2, &["but the one that showed the bug had"]);
             assert_shrinks("dies", "node-failure");
         }
     }

@@ -206,7 +206,8 @@ fn weakened<'a>(
 
 /// Primaries may know of different commits, so only a session keeps the reads of a client from going back.
 fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
-    let sessions = Assumption::new("sessions", "clients use causally consistent sessions");
+    let sessions =
+        Assumption::new(Assumption::SESSIONS, "clients use causally consistent sessions");
     let is_committed = matches!(choice.word(&CONCERN), "majority" | "snapshot");
     Vec::from_iter(is_committed.then_some(sessions.or_else(Condition::Eventual)))
 }

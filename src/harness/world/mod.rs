@@ -169,7 +169,7 @@ pub enum WorldKind {
     Sim,
     /// Local processes, with a proxy for each link.
     Processes,
-    /// Local processes, each in a network namespace, with links cut by nftables; needs root.
+    /// Local processes, each in a network namespace, with links cut by nftables.
     Netns,
     /// Processes on other hosts over SSH (`--hosts`), with links cut by nftables; needs root there.
     Remote,

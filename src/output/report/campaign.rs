@@ -60,7 +60,9 @@ pub fn campaign_facts(
     }
     // Without a violation, the headline says it.
     facts.entry(Rank::Weakens, "incomplete", missing.filter(|_| is_violated).unwrap_or_default());
-    let qualifies = Rank::Weakens.only_if(!is_violated);
+    // If only the settings fail it, the inconclusive runs may be all those that had the fault in question.
+    let has_failed_run = tally.groups.iter().any(|group| group.is_failure);
+    let qualifies = Rank::Weakens.only_if(!(is_violated && has_failed_run));
     for Inconclusive { workload, why, count, seed, .. } in &tally.inconclusive {
         let of = if names.len() > 1 { format!(" of {workload}") } else { String::new() };
         let text = format!(

@@ -15,7 +15,8 @@ pub(super) fn stale_reads(staleness: &OverallStaleness) -> String {
         most.map(|age| format!(" The oldest had been out of date for {}.", show_duration(*age)));
     let inversions = match (staleness.stale(), staleness.inversions) {
         (_, 0) => String::new(),
-        (0, _) => " None was stale: each was only older than an earlier read.".to_owned(),
+        (0, _) => " None missed an acknowledged write: each was only older than an earlier read."
+            .to_owned(),
         (stale, _) => format!(" Of those, {stale} missed an acknowledged write."),
     };
     format!(

@@ -5,10 +5,13 @@ QUORATE_FLAW selects one, or several with commas between them:
 - `loses`: after a pause, writes stay in memory, so a crash loses them.
 - `complains`: a pause after a restart breaks an assertion, which is only logged.
 - `dies`: after the fault `rotate`, a restart cannot find the journal.
+
+With `starves`, it has no bug, but refuses most requests, as on a machine that is too busy.
 """
 
 import asyncio
 import os
+import random
 import signal
 import sys
 from pathlib import Path
@@ -34,6 +37,8 @@ class Store:
             log("assertion failed: the lease outlived its owner")
 
     async def handle(self, request: Request) -> Response:
+        if "starves" in FLAWS and random.random() < 0.9:
+            return 503, ""
         if request.method == "GET":
             return (200, self.values[request.name]) if request.name in self.values else (404, "")
         self.values[request.name] = request.body

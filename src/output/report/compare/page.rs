@@ -208,16 +208,16 @@ impl ComparisonReport<'_> {
 
     fn figures_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> Markup {
         html! {
-            table {
+            table.figures {
                 thead {
                     tr {
                         th rowspan="2" { "configuration" }
+                        th.remark rowspan="2" { "guarantee and verdict" }
                         th colspan="2" { "per second" }
                         th colspan="3" { "reads, ms" }
                         th colspan="3" { "writes, ms" }
                         th rowspan="2" { "errors" }
                         th colspan="2" { "stale reads" }
-                        th rowspan="2" { "guarantee and verdict" }
                     }
                     tr {
                         th { "offered" } th { "achieved" }
@@ -253,7 +253,7 @@ impl ComparisonReport<'_> {
             .collect();
         let class = if is_chosen { "chosen" } else { "" };
         if let Some(why) = row.untimed {
-            return html! { tr class=(class) { td { (row_name(row)) } td colspan="11" { "not modelled: " (why) } td { (self.verdict(&[point])) } } };
+            return html! { tr class=(class) { td { (row_name(row)) } td.remark { (self.verdict(&[point])) } td colspan="11" { "not modelled: " (why) } } };
         }
         let line = |class, name: &str, rates, seen, remark: &str| {
             line([class, name], rates, seen, [&self.stale_share(point, seen), remark])
@@ -282,6 +282,7 @@ fn line(
     html! {
         tr class=(class) {
             td { (name) }
+            td.remark { (remark) }
             @for rate in rates { td { (rate) } }
             @for times in [&seen.reads, &seen.writes] {
                 @for time in times.percentiles() {
@@ -292,7 +293,6 @@ fn line(
             td { (shown(value(seen.availability()).map(|ok| 1.0 - ok), percent_in_table)) }
             td { (stale) }
             td { (shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table)) }
-            td { (remark) }
         }
         "\n"
     }
