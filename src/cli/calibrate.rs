@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use clap::Args;
 use quorate_campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
-use quorate_campaigns::torture::real::{Choices, LiveCampaign};
+use quorate_campaigns::torture::real::{Choices, Limits, LiveCampaign};
 use quorate_campaigns::torture::{CampaignManifest, CampaignStore, Plan, Tally};
 use quorate_commands::console::print_aside;
 use quorate_commands::files::{Kind, OutputFile};
@@ -145,7 +145,14 @@ impl CalibrateArgs {
             CampaignStore::open_for(dir, &CampaignManifest::of_plan(&plan), &plan.workloads)?;
         let done = (Tally::of(&plan.workloads, &rows), &mut rows);
         let (choices, quiet) = (&Choices::default(), self.output.hides_progress());
-        live::run(&campaign, &plan, &mut store, done, (&|_| true, None), choices, quiet)?;
+        live::run(
+            &campaign,
+            &plan,
+            &mut store,
+            done,
+            Limits { goes_on: &|_| true, deadline: None, choices },
+            quiet,
+        )?;
         Ok(calibrate::real::rates(&subjects, &rows, runs))
     }
 

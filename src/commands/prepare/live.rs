@@ -5,7 +5,7 @@ use std::thread::available_parallelism;
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
-use quorate_campaigns::torture::real::{Choices, ISSUE, Limits, LiveCampaign};
+use quorate_campaigns::torture::real::{ISSUE, Limits, LiveCampaign};
 use quorate_campaigns::torture::{CampaignStore, Group, Plan, Row, Tally};
 use quorate_checker::Cancel;
 use quorate_harness::support::time::{Nanos, show_duration};
@@ -103,29 +103,20 @@ fn usual_jobs(workloads: &[Workload]) -> usize {
     workloads.iter().map(jobs).min().unwrap_or(1).clamp(1, JOBS_MAX)
 }
 
-/// Runs the trials that are not among `rows` and their tally yet, for as long as `goes_on` says so, and shows the progress.
+/// Runs the trials that are not among `rows` and their tally yet, and shows the progress.
 pub fn run(
     campaign: &LiveCampaign,
     plan: &Plan,
     store: &mut CampaignStore,
     (tally, rows): (Tally, &mut Vec<Row>),
-    (goes_on, deadline): (&dyn Fn(&Tally) -> bool, Option<Instant>),
-    choices: &Choices,
+    limits: Limits<'_>,
     quiet: bool,
 ) -> Result<Tally> {
     let mut progress = Progress::begin("running", None, quiet);
-    campaign.continue_from(
-        tally,
-        plan,
-        store,
-        rows,
-        Limits { goes_on, deadline, choices },
-        &mut |tally| {
-            let found: u64 = tally.groups.iter().map(|group| group.count).sum();
-            progress
-                .describe(|| format!("{}, {found} with findings", counted(tally.trials, "run")));
-        },
-    )
+    campaign.continue_from(tally, plan, store, rows, limits, &mut |tally| {
+        let found: u64 = tally.groups.iter().map(|group| group.count).sum();
+        progress.describe(|| format!("{}, {found} with findings", counted(tally.trials, "run")));
+    })
 }
 
 /// Shrinks the first failure with each finding in servers. For a program, that of each workload has to do: its runs have the

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use quorate_campaigns::torture::real::{Choices, LiveCampaign};
+use quorate_campaigns::torture::real::{Choices, Limits, LiveCampaign};
 use quorate_campaigns::torture::{self, CampaignStore, Plan, Row, Stop, StoredRows, Tally};
 use quorate_checker::Cancel;
 use quorate_output::report::counted;
@@ -129,8 +129,7 @@ impl Trials<'_> {
                     plan,
                     store,
                     done,
-                    (&goes_on, self.deadline()),
-                    &self.choices,
+                    Limits { goes_on: &goes_on, deadline: self.deadline(), choices: &self.choices },
                     args.is_quiet,
                 )
                 .map(|tally| (tally, None))
