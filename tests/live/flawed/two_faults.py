@@ -6,14 +6,14 @@ QUORATE_FLAW selects one, or several with commas between them:
 - `complains`: a pause after a restart breaks an assertion, which is only logged.
 - `dies`: after the fault `rotate`, a restart cannot find the journal.
 
-With `starves`, it has no bug, but refuses most requests, as on a machine that is too busy.
+With `starves`, it has no bug, but takes long to restart, as on a machine that is too busy.
 """
 
 import asyncio
 import os
-import random
 import signal
 import sys
+import time
 from pathlib import Path
 
 from common import Journal, Request, Response, log, serve
@@ -27,6 +27,8 @@ class Store:
             sys.exit("the journal was rotated away")
         self.journal = Journal()
         self.has_restarted = self.journal.path.exists()
+        if "starves" in FLAWS and self.has_restarted:
+            time.sleep(20)
         self.has_paused = False
         self.values: dict[str, str] = dict(self.journal.read())
         self.journal.rewrite(self.values.items())
@@ -37,8 +39,6 @@ class Store:
             log("assertion failed: the lease outlived its owner")
 
     async def handle(self, request: Request) -> Response:
-        if "starves" in FLAWS and random.random() < 0.9:
-            return 503, ""
         if request.method == "GET":
             return (200, self.values[request.name]) if request.name in self.values else (404, "")
         self.values[request.name] = request.body
