@@ -77,6 +77,7 @@ pub fn trend_page(trend: &Trend, folder: &Path, report: &dyn Fn(&str) -> Option<
         @if nights.len() > 1 {
             section id="trend" {
                 h2 { "Trend" }
+                p.sideways { "Scroll sideways to see the nights." }
                 div.wide { (chart(nights, &ids)) }
                 ul.legend {
                     @for (class, text) in [("all", "runs, behaviours, figures"), ("failing", "an open finding, or worse"), ("part", "inconclusive runs"), ("known", "known"), ("unseen", "not seen")] {
