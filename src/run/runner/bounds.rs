@@ -19,7 +19,7 @@ pub const GRACE: Nanos = 600 * SECOND;
 /// The peak memory of a run with its check and its report, in bytes. `docs/measurements.md` has the measurements.
 mod bytes {
     pub(super) const ALWAYS: u64 = 16 * super::MIB;
-    pub(super) const REGISTER_OPERATION: u64 = 300;
+    pub(super) const REGISTER_OPERATION: u64 = 350;
     pub(super) const OTHER_OPERATION: u64 = 1500;
     pub(super) const KEY: u64 = 4000;
     pub(super) const FAULT: u64 = 8000;
