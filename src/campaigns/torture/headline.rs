@@ -78,7 +78,9 @@ impl Tally {
                 .iter()
                 .all(|within| within.condition <= Condition::WrittenValues)
         {
-            return Headline::inconclusive(format!("nothing is guaranteed by {name}"));
+            return Headline::inconclusive(format!(
+                "nothing is guaranteed by {name}, so there is nothing to check; to count lost writes, add --expect durable"
+            ));
         }
         let pass = match self.assessment(place).conclusion() {
             Conclusion::Pass(pass) => pass,

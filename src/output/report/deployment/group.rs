@@ -156,7 +156,14 @@ impl Explained<'_> {
         {
             facts.entry(Rank::Background, "failover", "acknowledged writes survive");
         }
-        assumptions(&mut facts, qualifies, &group.answer.guarantee.assumptions);
+        let assumed = group.answer.guarantee.assumptions.iter().map(|one| {
+            // Without it, the whole cluster keeps its guarantee, so it is about the stronger one of a region.
+            let is_regional = !group.answer.guarantee.within.is_empty()
+                && one.otherwise.is_some_and(|otherwise| otherwise > Condition::WrittenValues)
+                && !one.matters_for(promise.condition);
+            format!("{one}{}", if is_regional { " within a region" } else { "" })
+        });
+        facts.sentences(qualifies, ASSUMES, &assumed.collect::<Vec<_>>());
         let caveats = remarks.iter().filter(|remark| !is_assumption(remark));
         caveats.for_each(|remark| facts.entry(qualifies, "caveats", remark));
         facts.append(self.remedies(group));
