@@ -118,7 +118,13 @@ fn an_interrupted_shard_is_incomplete_until_it_is_resumed() {
     let called = shell.quorate("merge a b --into short").ends(2);
     let headline = first_line(&called);
     assert!(headline.starts_with("? Inconclusive: shards 1, 2 are incomplete: "), "{headline}");
-    shell.quorate(&format!("{CAMPAIGN} --runs 8 --shard 2/2 --store b")).ends(0);
+    // Any number of runs may have ended before the signal, and a command that has none left does not pass.
+    let runs = 2 * (rows(&shell, "b") + 1).max(20);
+    for (shard, store) in [(1, "a"), (2, "b")] {
+        shell
+            .quorate(&format!("{CAMPAIGN} --runs {runs} --shard {shard}/2 --store {store}"))
+            .ends(0);
+    }
     shell.quorate("merge a b --into whole").ends(0);
 }
 
