@@ -51,10 +51,13 @@ impl Required {
             let zones =
                 requirements.zones.iter().map(|domain| format!(" or a {}", zone(*domain).1));
             let zones: String = zones.collect();
-            let words = if requirements.spares_only_disk {
-                format!("{DURABLE} a restart")
-            } else {
-                format!("{DURABLE} failovers and the loss of a disk{zones}")
+            let words = match (requirements.spares_only_disk, requirements.needs_sync) {
+                (true, false) => format!("{DURABLE} a restart"),
+                (true, true) => format!("{DURABLE} a power failure"),
+                (false, false) => format!("{DURABLE} failovers and the loss of a disk{zones}"),
+                (false, true) => {
+                    format!("{DURABLE} failovers, power failures and the loss of a disk{zones}")
+                }
             };
             all.add(Requirement::Durability, words);
         }
