@@ -60,11 +60,16 @@ fn check(page: &Path) -> usize {
             .expect("it is writable");
     }
     let (mut regenerated, mut in_console, mut commands) = (String::new(), false, 0);
-    for line in text.lines() {
-        match line {
+    let mut lines = text.lines();
+    while let Some(line) = lines.next() {
+        let mut line = line.to_owned();
+        match line.as_str() {
             "```console" => in_console = true,
             "```" => in_console = false,
             _ => {}
+        }
+        while in_console && line.starts_with("$ ") && line.ends_with('\\') {
+            line = format!("{line}\n{}", lines.next().expect("the command goes on"));
         }
         let command = line.strip_prefix("$ ").filter(|_| in_console);
         if !in_console || line == "```console" || command.is_some() {
