@@ -133,7 +133,7 @@ mod slow {
     #[test]
     fn a_killed_campaign_loses_only_its_unfinished_trials() {
         let shell = Shell::new();
-        let campaign = "torture --runs 60 --ops 400 --jobs 2 --quiet --store s";
+        let campaign = "torture --runs 60 --ops 400 --seed 1 --jobs 2 --quiet --store s";
         let mut child = shell.command(campaign).spawn().expect("it starts");
         let deadline = Instant::now() + Duration::from_secs(60);
         let lines =
@@ -220,7 +220,9 @@ mod slow {
         let shell = Shell::new();
         shell.write("one.toml", STALE);
         let call = |more: &str| {
-            shell.quorate(&format!("torture one.toml --runs 6 --ops 120 --quiet {more}")).ends(1)
+            shell
+                .quorate(&format!("torture one.toml --runs 6 --ops 120 --seed 1 --quiet {more}"))
+                .ends(1)
         };
         call("--store whole");
         call("--store a --shard 1/2");
@@ -231,7 +233,7 @@ mod slow {
             assert_eq!(merged[name], whole[name], "{name}");
         }
         assert_eq!(rows(&shell, "all"), rows(&shell, "whole"));
-        shell.quorate("torture --runs 2 --ops 50 --quiet --store other").ends(0);
+        shell.quorate("torture --runs 2 --ops 50 --seed 1 --quiet --store other").ends(0);
         let refused = shell.quorate("merge a other --into more").ends(254);
         assert!(refused.err.contains("other is the store of another campaign"), "{}", refused.err);
         let refused = shell.quorate("merge a --into all").ends(254);

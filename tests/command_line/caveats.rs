@@ -39,7 +39,7 @@ fn assert_shown(caveats: &serde_json::Value, outputs: &[String]) {
 fn every_view_of_a_campaign_has_its_caveats_and_its_losses() {
     let shell = Shell::new();
     let call = format!(
-        "torture {} --expect promise --runs 1 --ops 200 --junit c.xml --markdown c.md",
+        "torture {} --expect promise --runs 1 --ops 200 --seed 1 --junit c.xml --markdown c.md",
         DATABASES[1]
     );
     let mut outputs = vec![

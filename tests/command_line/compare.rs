@@ -270,9 +270,7 @@ mod slow {
     #[test]
     fn any_setting_takes_a_list_and_nothing_is_added() {
         let shell = Shell::new();
-        let rows = |options: &str| {
-            cells(&shell, &format!("{options} --nemesis healthy --rounds 1 --ops 50"))
-        };
+        let rows = |options: &str| cells(&shell, &format!("{options} {SHORT}"));
         let levels = rows("--like cassandra --read one,QUORUM --write ONE,ALL");
         assert_eq!(names(&levels), ["ONE/ONE", "ONE/ALL", "QUORUM/ONE", "QUORUM/ALL"]);
         assert_eq!(names(&rows("--like cassandra --read ALL")), ["ALL/QUORUM"]);

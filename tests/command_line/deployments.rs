@@ -322,7 +322,8 @@ mod slow {
             "d.toml",
             format!("system = 'kafka'\n[[nodes]]\ncount = 7\nrack = ['a', 'b', 'c']\n{topics}"),
         );
-        let arguments = "recommend --from d.toml --consistency eventual --lose-rack --rounds 1";
+        let arguments =
+            "recommend --from d.toml --consistency eventual --lose-rack --controllers 3 --rounds 1";
         shell.quorate(&format!("{arguments} --only apart")).ends(0);
         shell.quorate(arguments).ends(1);
     }
@@ -344,7 +345,7 @@ mod slow {
             ))
             .ends(0);
         shell.quorate("recommend cassandra --read QUORUM --write ONE --rounds 1").ends(1);
-        shell.quorate("recommend etcd --rf 2 --rounds 1").ends(1);
+        shell.quorate("recommend etcd --rf 2 --failures 1 --rounds 1").ends(1);
     }
 
     #[test]

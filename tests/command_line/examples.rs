@@ -17,7 +17,8 @@ const MAX_WAIT: Duration = Duration::from_secs(4);
 /// Time to exit after an interrupt. Shrinking a finding takes at most half a minute.
 const ENDS_WITHIN: Duration = Duration::from_secs(100);
 /// Examples with one of these need another host, a real system, an external program, root, or a free port.
-const NEEDS: [&str; 9] = [
+const NEEDS: [&str; 10] = [
+    "store.node-failure",
     "my-store.toml",
     "--hosts",
     "--system ",
@@ -93,12 +94,17 @@ fn prepared() -> Shell {
         fs::rename(made, shell.path(name)).expect("it is renamed");
     }
     for number in 1..=3 {
-        let common = "torture --runs 9 --ops 60 --quiet";
+        let common = "torture --runs 9 --ops 60 --seed 1 --quiet";
         quorate(&format!("{common} --shard {number}/3 --store shard-{number}")).ends(0);
     }
     shell.write("mutant.toml", "[cluster]\nmutant = \"no-write-back\"");
-    quorate("torture mutant.toml --runs 2 --store found --quiet").ends(1);
+    quorate("torture mutant.toml --runs 2 --seed 1 --store found --quiet").ends(1);
     fs::rename(shell.path("found/findings"), shell.path("findings")).expect("it is renamed");
+    let mut findings = fs::read_dir(shell.path("findings")).expect("it is there").flatten();
+    let finding = findings.find(|entry| entry.path().extension().is_some_and(|end| end == "toml"));
+    let finding = fs::read(finding.expect("the mutant was caught").path()).expect("it is readable");
+    shell.write("f.toml", finding);
+    shell.write("known.toml", "[[known]]\nid = 'other.stale-read'\nreason = 'not fixed yet'\n");
     fs::create_dir_all(shell.path("nightly")).expect("it is writable");
     fs::create_dir_all(shell.path(".local/share/bash-completion/completions")).expect("room");
     let program = |name: &str, text: &str| {

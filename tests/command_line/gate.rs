@@ -412,7 +412,7 @@ mod slow {
             (
                 "--from pg-four.conf --rf 4 --set no-failover=off --failures 2",
                 1,
-                "a failover after losing",
+                "the cluster goes on without them",
             ),
             (
                 "--from pg-four.conf --rf 4 --set no-failover=off --failures 2 --may-lose-writes",

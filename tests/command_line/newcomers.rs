@@ -122,7 +122,9 @@ mod slow {
             {
                 let cluster = format!("{} --rf 3{options}", system.name);
                 shell.quorate(&format!("init {cluster} --force")).ends(0);
-                let [given, written] = [&*cluster, "quorate.toml"].map(|it| {
+                // The file has these faults, and a remedy must hold under them.
+                let with_faults = format!("{cluster} --nemesis partition,crash");
+                let [given, written] = [&*with_faults, "quorate.toml"].map(|it| {
                     read_json(
                         shell.quorate(&format!("explain {it} --failures 1 --json")).out.as_bytes(),
                     )

@@ -62,7 +62,9 @@ fn the_command_after_a_failed_gate_passes() {
             "--consistency linearizable",
             "--nodes 4 --zones 2 --lose-zone",
         ] {
-            let call = format!("explain {cluster} {wish}");
+            // Only the user knows the style of their store, so no command follows the table of both.
+            let style = if cluster.starts_with("quorums") { "--style atomic" } else { "" };
+            let call = format!("explain {cluster} {style} {wish}");
             let answer = pasted(&shell, &call);
             if matches!(answer.code, Some(1 | 2)) {
                 let (purpose, next) = suggestion(&call, &answer);

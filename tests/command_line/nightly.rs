@@ -150,7 +150,7 @@ mod slow {
         shell.write("raft.toml", "[cluster]\nprotocol = \"raft\"\nmutant = \"keeps-conflicts\"");
         let result = |jobs: u32| {
             let call = format!(
-                "torture one.toml raft.toml --ops 120 --runs 40 --jobs {jobs} --store s{jobs}"
+                "torture one.toml raft.toml --ops 120 --runs 40 --seed 1 --jobs {jobs} --store s{jobs}"
             );
             shell.quorate(&call).ends(1);
             let text = fs::read_to_string(shell.path(&format!("s{jobs}/result.json")));

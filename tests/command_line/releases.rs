@@ -161,7 +161,7 @@ fn a_failure_that_this_version_does_not_repeat_still_fails_its_campaign() {
     let shell = of_release("dff405d");
     let found = r#""judgement":"broken","found":["phantom-value"],"expected":false,"new""#;
     edit(&shell, "stored/campaigns/shard-1/rows.jsonl", "\"new\"", found);
-    shell.quorate(&format!("torture {ABD} --runs 4 --ops 100 --store new")).ends(0);
+    shell.quorate(&format!("torture {ABD} --runs 4 --ops 100 --seed 1 --store new")).ends(0);
     let merged =
         shell.quorate("merge new stored/campaigns/shard-1 --into all --json").ends(1).json();
     assert_eq!(merged["groups"][0]["finding"], "unwritten-value");

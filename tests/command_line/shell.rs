@@ -39,6 +39,10 @@ impl Shell {
         command.env("XDG_STATE_HOME", self.path("state"));
         // Most tests also look at the background of an answer.
         command.env("QUORATE_LINES", "0");
+        // With a drawn seed, a campaign of a few runs can be inconclusive by chance.
+        if arguments.starts_with("torture") {
+            command.env("QUORATE_SEED", "1");
+        }
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }

@@ -141,12 +141,17 @@ impl Cluster {
             .collect()
     }
 
-    /// The time until so many of these nodes have answered one in a region, which answers itself at once.
+    /// The time until so many of these nodes have answered one in a region, which answers itself at once. It is NaN
+    /// if there are too few.
     fn nearest(&self, from: usize, nodes: &[usize], count: usize) -> f64 {
         let mut times: Vec<f64> =
             nodes.iter().map(|region| self.round_trips[from][*region]).collect();
         times.sort_by(f64::total_cmp);
-        if count == 1 && nodes.contains(&from) { 0.0 } else { times[count - 1] }
+        if count == 1 && nodes.contains(&from) {
+            0.0
+        } else {
+            times.get(count - 1).copied().unwrap_or(f64::NAN)
+        }
     }
 
     fn wait(&self, from: usize, live: &[usize], waits: Waits) -> f64 {
@@ -161,7 +166,7 @@ impl Cluster {
             AllLive => self.nearest(from, live, live.len()),
             LocalMajority => majority_of(from),
             MajorityOfEachRegion => {
-                self.nodes.iter().map(|region| majority_of(*region)).fold(0.0, f64::max)
+                self.nodes.iter().map(|region| majority_of(*region)).max_by(f64::total_cmp).unwrap()
             }
         }
     }
@@ -230,7 +235,9 @@ fn compare(
                     );
                 let found = seen[field].as_f64().unwrap_or(f64::NAN) / 1e6;
                 count += 1;
-                if found.is_nan() || (found - expected).abs() > 2.0_f64.max(0.1 * expected) {
+                let is_near = (found - expected).abs() <= 2.0_f64.max(0.1 * expected);
+                // Without a quorum, there must be no time.
+                if !(is_near || found.is_nan() && expected.is_nan()) {
                     wrong.push(format!("{command}: without {}, leader {}: {field} is {found:.1}, not {expected:.1}", case["lost"], case["leader"]));
                 }
             }
