@@ -122,13 +122,15 @@ mod slow {
             {
                 let cluster = format!("{} --rf 3{options}", system.name);
                 shell.quorate(&format!("init {cluster} --force")).ends(0);
-                // The file has these faults, and a remedy must hold under them.
-                let with_faults = format!("{cluster} --nemesis partition,crash");
-                let [given, written] = [&*with_faults, "quorate.toml"].map(|it| {
-                    read_json(
-                        shell.quorate(&format!("explain {it} --failures 1 --json")).out.as_bytes(),
-                    )
-                });
+                let explain = |it: &str| {
+                    let out = shell.quorate(&format!("explain {it} --failures 1 --json")).out;
+                    read_json(out.as_bytes())
+                };
+                let (mut given, written) = (explain(&cluster), explain("quorate.toml"));
+                if given["promise"]["because"].to_string().contains("crashes lose them") {
+                    // The file's crashes then lose what is not on disk, so its remedy must hold for such faults.
+                    given = explain(&format!("{cluster} --nemesis power-failure"));
+                }
                 for field in ["promise", "unmet"] {
                     assert_eq!(given[field], written[field], "{cluster}");
                 }

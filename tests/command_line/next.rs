@@ -52,6 +52,13 @@ pub(crate) fn clusters() -> Vec<String> {
     all
 }
 
+/// The options that a table of two sides offers first. Only the user knows which is true, so no command follows it.
+fn first_side(text: &str) -> Option<&str> {
+    let is_table = text.starts_with("? Inconclusive: that depends on") && !text.contains("\nnext ");
+    let line = text.lines().find(|line| is_table && line.starts_with("unknown "))?;
+    line[line.find("--")?..].trim_end_matches('.').split(" or ").next()
+}
+
 #[test]
 fn the_command_after_a_failed_gate_passes() {
     let (shell, mut met) = (Shell::new(), 0);
@@ -62,10 +69,12 @@ fn the_command_after_a_failed_gate_passes() {
             "--consistency linearizable",
             "--nodes 4 --zones 2 --lose-zone",
         ] {
-            // Only the user knows the style of their store, so no command follows the table of both.
-            let style = if cluster.starts_with("quorums") { "--style atomic" } else { "" };
-            let call = format!("explain {cluster} {style} {wish}");
-            let answer = pasted(&shell, &call);
+            let mut call = format!("explain {cluster} {wish}");
+            let mut answer = pasted(&shell, &call);
+            if let Some(side) = first_side(&answer.out) {
+                call = format!("{call} {side}");
+                answer = pasted(&shell, &call);
+            }
             if matches!(answer.code, Some(1 | 2)) {
                 let (purpose, next) = suggestion(&call, &answer);
                 assert_eq!(pasted(&shell, &next).code, Some(0), "{call}: {next}");

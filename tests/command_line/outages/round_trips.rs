@@ -171,6 +171,17 @@ impl Cluster {
         }
     }
 
+    /// The medians that a dynamic snitch may give instead of the best one: it keeps a replica that is at most twice as far.
+    fn with_snitch(&self, best: f64, clients: usize, live: &[usize]) -> Vec<f64> {
+        let from = |region: &&usize| self.round_trips[clients][**region];
+        let coordinator =
+            live.iter().min_by(|one, other| from(one).total_cmp(&from(other))).unwrap();
+        let before = self.median(LOCAL, clients, live, None);
+        let waits = live.iter().map(|region| self.round_trips[*coordinator][*region]);
+        let kept = waits.filter(|wait| (best - before..=2.0 * (best - before)).contains(wait));
+        kept.map(|wait| before + wait).collect()
+    }
+
     fn median(&self, path: Path, clients: usize, live: &[usize], leader: Option<usize>) -> f64 {
         let way =
             |region: usize| if region == clients { 0.0 } else { self.round_trips[clients][region] };
@@ -221,6 +232,10 @@ fn compare(
     let answer: Value =
         serde_json::from_slice(&shell.command("").args(arguments).output().unwrap().stdout)
             .expect(&command);
+    if settings.starts_with("nats") && cluster.nodes.len() > 5 {
+        assert!(answer["error"].to_string().contains("at most 5"), "{command}: {answer}");
+        return (0, Vec::new());
+    }
     let (mut count, mut wrong) = (0, Vec::new());
     for case in answer["outages"].as_array().expect(&command) {
         let live = cluster.without(case["lost"].as_str().unwrap());
@@ -235,7 +250,14 @@ fn compare(
                     );
                 let found = seen[field].as_f64().unwrap_or(f64::NAN) / 1e6;
                 count += 1;
-                let is_near = (found - expected).abs() <= 2.0_f64.max(0.1 * expected);
+                let mut possible = vec![expected];
+                if field == "read_ns"
+                    && ["cassandra", "scylla"].iter().any(|it| settings.starts_with(it))
+                {
+                    let clients = region(&seen["clients_in"]).unwrap();
+                    possible.extend(cluster.with_snitch(expected, clients, &live));
+                }
+                let is_near = possible.iter().any(|it| (found - it).abs() <= 2.0_f64.max(0.1 * it));
                 // Without a quorum, there must be no time.
                 if !(is_near || found.is_nan() && expected.is_nan()) {
                     wrong.push(format!("{command}: without {}, leader {}: {field} is {found:.1}, not {expected:.1}", case["lost"], case["leader"]));
