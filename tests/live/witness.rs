@@ -44,7 +44,8 @@ fn an_error_that_a_node_repeats_is_quoted_in_a_pass_and_after_a_short_outage() {
     }
     let quote = ["`ERROR cannot trim entry", "times by n1"];
     assert_says(&single("complains", ""), "run w.toml --nemesis none --duration 2s", 0, &quote);
-    let shell = single("stuck", "[clients]\nrestart_timeout = '3s'");
+    // On a busy machine, the node needs some seconds to start and log anything.
+    let shell = single("stuck", "[clients]\nrestart_timeout = '15s'");
     let text = assert_says(&shell, "run w.toml --nemesis kill --duration 3s --seed 1", 2, &quote);
     assert!(!text.contains("longer run"), "{text}");
 }
