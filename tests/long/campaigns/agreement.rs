@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use quorate_databases::MODELLED_SYSTEMS;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::size::all_or_each;
 
@@ -31,15 +31,9 @@ fn check(system: &str, required: &[&str]) {
         let own: Vec<&str> =
             items(&settings["arguments"]).iter().filter_map(Value::as_str).collect();
         let about = format!("{system} {own:?} {required:?}");
-        let misses = |faults: &[&str]| {
-            let (code, gate) =
-                quorate(&[&["explain", system], &own[..], required, faults].concat());
-            // Settings that were left out are open for a gate, whose `unmet` is that of their defaults.
-            code == 1 || code == 2 && !items(&gate["unmet"]).is_empty()
-        };
-        // The default requirement of the other two includes a power failure if the usual safe setting survives one.
-        let may_need_sync = settings["unmet"] == json!(["durability"]);
-        let is_missed = misses(&[]) || may_need_sync && misses(&["--nemesis", "power-failure"]);
+        let (code, gate) = quorate(&[&["explain", system], &own[..], required].concat());
+        // Settings that were left out are open for a gate, whose `unmet` is that of their defaults.
+        let is_missed = code == 1 || code == 2 && !items(&gate["unmet"]).is_empty();
         assert_eq!(is_missed, !items(&settings["unmet"]).is_empty(), "{about}");
         let (_, compared) =
             quorate(&[&["compare", "--like", system], &own[..], required, &load].concat());
