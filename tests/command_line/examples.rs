@@ -17,8 +17,7 @@ const MAX_WAIT: Duration = Duration::from_secs(4);
 /// Time to exit after an interrupt. Shrinking a finding takes at most half a minute.
 const ENDS_WITHIN: Duration = Duration::from_secs(100);
 /// Examples with one of these need another host, a real system, an external program, root, or a free port.
-const NEEDS: [&str; 10] = [
-    "store.node-failure",
+const NEEDS: [&str; 9] = [
     "my-store.toml",
     "--hosts",
     "--system ",
@@ -103,7 +102,9 @@ fn prepared() -> Shell {
     let mut findings = fs::read_dir(shell.path("findings")).expect("it is there").flatten();
     let finding = findings.find(|entry| entry.path().extension().is_some_and(|end| end == "toml"));
     let finding = fs::read(finding.expect("the mutant was caught").path()).expect("it is readable");
-    shell.write("f.toml", finding);
+    for name in ["f.toml", "findings/store.node-failure.after-crash.toml"] {
+        shell.write(name, &finding);
+    }
     shell.write("known.toml", "[[known]]\nid = 'other.stale-read'\nreason = 'not fixed yet'\n");
     fs::create_dir_all(shell.path("nightly")).expect("it is writable");
     fs::create_dir_all(shell.path(".local/share/bash-completion/completions")).expect("room");

@@ -122,8 +122,8 @@ mod slow {
             {
                 let cluster = format!("{} --rf 3{options}", system.name);
                 shell.quorate(&format!("init {cluster} --force")).ends(0);
-                let explain = |it: &str| {
-                    let out = shell.quorate(&format!("explain {it} --failures 1 --json")).out;
+                let explain = |subject: &str| {
+                    let out = shell.quorate(&format!("explain {subject} --failures 1 --json")).out;
                     read_json(out.as_bytes())
                 };
                 let (mut given, written) = (explain(&cluster), explain("quorate.toml"));

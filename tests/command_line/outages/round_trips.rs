@@ -252,12 +252,13 @@ fn compare(
                 count += 1;
                 let mut possible = vec![expected];
                 if field == "read_ns"
-                    && ["cassandra", "scylla"].iter().any(|it| settings.starts_with(it))
+                    && ["cassandra", "scylla"].iter().any(|name| settings.starts_with(name))
                 {
                     let clients = region(&seen["clients_in"]).unwrap();
                     possible.extend(cluster.with_snitch(expected, clients, &live));
                 }
-                let is_near = possible.iter().any(|it| (found - it).abs() <= 2.0_f64.max(0.1 * it));
+                let is_near =
+                    possible.iter().any(|time| (found - time).abs() <= 2.0_f64.max(0.1 * time));
                 // Without a quorum, there must be no time.
                 if !(is_near || found.is_nan() && expected.is_nan()) {
                     wrong.push(format!("{command}: without {}, leader {}: {field} is {found:.1}, not {expected:.1}", case["lost"], case["leader"]));
