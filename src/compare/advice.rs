@@ -17,7 +17,7 @@ use quorate_run::judge::Judgement;
 use quorate_workload::configuration_of;
 use quorate_workload::guarantee::{
     Answer, Cause, Consistency, Failure, Guaranteed, Missed, Question, Requirement, Requirements,
-    Wanted, answer_for,
+    Syncing, Wanted, answer_for,
 };
 
 use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
@@ -299,7 +299,7 @@ impl Row {
                 (!is_durable).then_some((Failure::Assumed, Cause::TooFewCopies)),
             ),
             availability,
-            needs_power: false,
+            syncing: Syncing::BeforeAck,
         };
         let copies = Copies::of(copies, config.n);
         (

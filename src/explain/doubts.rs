@@ -8,9 +8,10 @@ use quorate_databases::cluster::{
 use quorate_databases::settings::{DatabaseSetting, Settings, Value};
 use quorate_databases::topology::{Node, Origin, Placement, Role, Spread};
 use quorate_harness::support::wording::{counted, plural};
+use quorate_workload::guarantee::{Requirements, Syncing};
 
 use super::asked::as_nodes;
-use super::{facts, places};
+use super::{Review, facts, places};
 use crate::facts::origin_of;
 use crate::options::apply_options;
 
@@ -33,6 +34,17 @@ pub(super) fn unknowns_of(deployment: &Deployment, system: &'static Settings) ->
         all = all.into_iter().map(Unknown::stated).collect();
     }
     all
+}
+
+/// What is required of the other clusters that the input may describe.
+///
+/// Few files state that a server syncs, and a gate that was not asked about power failures does not vouch for them. So only
+/// a sync that is known to be turned off counts.
+pub(super) fn required_of_others(required: &Requirements, review: &Review) -> Requirements {
+    let known = review.groups.iter().map(|group| group.answer.guarantee.syncing).min();
+    let is_trusted = known.is_some_and(|known| known >= required.syncing);
+    let syncing = if is_trusted { Syncing::TurnedOff } else { required.syncing };
+    Requirements { syncing, ..required.clone() }
 }
 
 /// What would settle an assumed fact: the file or the right that the reader names, or else an option.

@@ -15,7 +15,7 @@ use quorate_workload::guarantee::{Question, Requirements};
 
 use super::{Answers, Asked, Sides};
 use crate::asked::answers_to;
-use crate::doubts::{alternatives_of, unknown_replicas, unknowns_of};
+use crate::doubts::{alternatives_of, required_of_others, unknown_replicas, unknowns_of};
 use crate::places::unknown_places;
 use crate::review::survey;
 
@@ -247,7 +247,9 @@ fn conclude_as_assumed(
     let (result, system) = (answers.result(review)?, Settings::named(&deployment.system)?);
     // Probabilities belong to the nodes of this cluster, and decide no gate.
     let question = &Question { failure: None, ..question.clone() };
-    let trial = Trial { system, question, asked };
+    let of_others = asked.requirements.map(|required| required_of_others(required, review));
+    let trial =
+        Trial { system, question, asked: &Asked { requirements: of_others.as_ref(), ..*asked } };
     let mut unknowns = unknowns_of(deployment, system);
     // Following a runbook once more for each value of each default would take minutes. The notes name these defaults.
     unknowns.retain(|unknown| unknown.blocks != Blocks::Nothing || !question.has_runbook());

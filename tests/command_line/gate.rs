@@ -228,6 +228,27 @@ fn where_nodes_differ_the_worst_value_counts_for_each_question() {
 }
 
 #[test]
+fn a_sync_that_is_turned_off_fails_a_gate() {
+    const LOSS: &str = "a power failure can lose acknowledged writes";
+    check(&[
+        ("zookeeper --rf 3 --set forceSync=no --failures 1", 1, LOSS),
+        ("zookeeper --rf 3 --set forceSync=no --failures 1 --may-lose-writes", 0, "Meets all"),
+        ("galera --rf 3 --set innodb_flush_log_at_trx_commit=2 --failures 1", 1, LOSS),
+        ("-n 3 -r 2 -w 2 --style atomic --durability ack-before-sync --failures 1", 1, LOSS),
+        (
+            "postgresql --set synchronous_standby_names=1 --set fsync=off --failures 1",
+            1,
+            "fsync=on",
+        ),
+        ("--from zoo.cfg unsynced.cfg --down none --failures 1", 1, LOSS),
+        // Its options of Java are unknown, but nothing is promised about power failures.
+        ("--from zoo.cfg --down none --failures 1", 0, "Meets all"),
+        // The usual safe setting does not sync either.
+        ("cassandra --rf 3 --read QUORUM --write QUORUM --failures 1", 0, "Meets all"),
+    ]);
+}
+
+#[test]
 fn health_and_what_everything_depends_on_count() {
     check(&[
         ("--from members healthy alarm --failures 0", 1, "writes fail now: the alarm NOSPACE"),

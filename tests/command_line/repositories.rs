@@ -93,6 +93,28 @@ fn a_pull_request_is_blamed_at_its_line_in_every_format() {
 }
 
 #[test]
+fn a_pull_request_that_turns_off_a_sync_is_blamed_at_its_line() {
+    let ensemble = |flags: &str| {
+        let servers = "server.1=z1:1:2;2181 server.2=z2:1:2;2181 server.3=z3:1:2;2181";
+        let service = |node| {
+            format!(
+                "  z{node}:\n    image: zookeeper\n    environment:\n      ZOO_MY_ID: {node}\n      \
+                 ZOO_SERVERS: {servers}\n      JVMFLAGS: {flags}\n"
+            )
+        };
+        format!("services:\n{}", [1, 2, 3].map(service).concat())
+    };
+    let shell = with_files(&[
+        ("old/compose.yaml", &ensemble("-Xmx1g")),
+        ("new/compose.yaml", &ensemble("-Dzookeeper.forceSync=no")),
+    ]);
+    shell.quorate("explain --from old").ends(0);
+    let report = shell.quorate("explain --from new --against old --json").ends(1).json();
+    assert_eq!(open(&report), ["durability new/compose.yaml:7"], "{report:#}");
+    shell.quorate("explain --from new --may-lose-writes").ends(0);
+}
+
+#[test]
 fn an_accepted_finding_needs_a_reason_and_covers_no_other() {
     let shell = with_files(&[("a/compose.yaml", &etcd(2)), ("b/compose.yaml", &etcd(2))]);
     let accept =

@@ -44,12 +44,10 @@ pub(in crate::cli) fn for_gate(line: &Retyped, search: Search<'_>) -> Option<Nex
             [None].into_iter().chain(weaker).flat_map(|it| [(it, false), (it, true)]).skip(1);
         all.find_map(|(weaker, loses)| {
             let condition = weaker.map(|it| it.0).or(required.condition);
-            let less = Requirements::new(
-                condition,
-                required.durability && !loses,
-                required.failures,
-                required.zones.clone(),
-            );
+            let less = Requirements {
+                durability: required.durability && !loses,
+                ..required.clone().with_model(condition.map(RequiredModel::Condition))
+            };
             let (mut line, mut accepted) = (line.clone(), Vec::new());
             if let Some((condition, name)) = weaker {
                 line = line.with("consistency", name);

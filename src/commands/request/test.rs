@@ -11,7 +11,7 @@ use quorate_output::report::{Required, cluster};
 use quorate_run::answer::{Answer, Content, Facts, NOT_TESTED, Rank};
 use quorate_run::judge::Mark;
 use quorate_run::judge::gate::{Obstacle, Shortfall};
-use quorate_workload::guarantee::{Question, Requirement, Requirements, Unmet};
+use quorate_workload::guarantee::{Question, Requirement, Requirements, Syncing, Unmet};
 use quorate_workload::{Expectation, Workload};
 use serde_json::json;
 
@@ -72,7 +72,7 @@ fn usual_of(workload: &Workload, deployment: &Deployment) -> Option<Requirements
     Requirements::usual(&config.choice().ok()?).or_else(|| {
         let store = workload.plain_store().filter(|_| workload.like.is_none())?;
         Some(Requirements {
-            needs_sync: true,
+            syncing: Syncing::BeforeAck,
             ..Requirements::of_quorums(Condition::Linearizable, store.n)
         })
     })

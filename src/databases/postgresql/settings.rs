@@ -111,7 +111,7 @@ pub(super) static POSTGRESQL: Settings = Settings {
         native,
         complete,
         label,
-        fixed: &[NO_FAILOVER.option, FSYNC.option, PATRONI.option],
+        fixed: &[NO_FAILOVER.option, PATRONI.option],
         without_default: &[ANY_STANDBY.option, NO_FAILOVER.option],
         of_clients: &[READ.option, ANY_STANDBY.option],
         clauses: &[

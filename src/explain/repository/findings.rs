@@ -17,7 +17,7 @@ use rustc_hash::FxBuildHasher;
 use super::{Examined, Finding, Level, Lint, State, key};
 use crate::asked::{answers_to, unmet_by_rule};
 use crate::change::members::grow;
-use crate::doubts::{alternatives_of, unknown_replicas, unknowns_of};
+use crate::doubts::{alternatives_of, required_of_others, unknown_replicas, unknowns_of};
 use crate::gate::{conclude, has_open_facts};
 use crate::platform::exposure_of;
 use crate::review::survey;
@@ -388,11 +388,11 @@ impl Lint<'_> {
                     + usize::from(!now.reads)
                     + usize::from(!now.writes)
             }
-            Requirement::Durability => group
-                .weaknesses
-                .iter()
-                .filter(|it| !it.severity.stops() && it.severity < Severity::Setting)
-                .count(),
+            Requirement::Durability => {
+                let severities = group.weaknesses.iter().map(|weakness| weakness.severity);
+                severities.filter(|kind| !kind.stops() && *kind < Severity::Setting).count()
+                    + usize::from(group.answer.guarantee.syncing < self.requirements.syncing)
+            }
             _ => group.weaknesses.iter().filter(|it| it.severity.stops()).count(),
         };
         let kind = (Level::Error, rule(unmet.requirement));
@@ -403,7 +403,11 @@ impl Lint<'_> {
             .filter(|node| node.is_down)
             .map(|node| &*node.name)
             .collect();
-        let remedy = match (deployment.knowledge.fixes.get(kind.1), &fix, unmet.requirement) {
+        // A reader's own fix for lost writes is about replication.
+        let is_of_sync = unmet.requirement == Requirement::Durability
+            && self.requirements.lacks_only_sync(&group.answer);
+        let own = deployment.knowledge.fixes.get(kind.1).filter(|_| !is_of_sync);
+        let remedy = match (own, &fix, unmet.requirement) {
             (_, _, Requirement::Failures) if !absent.is_empty() => {
                 format!("run every member that is listed, also {}", some_of(&absent))
             }
@@ -497,7 +501,10 @@ impl Lint<'_> {
         let open = match conclusion.outcome() {
             Outcome::Passed(_) => Vec::new(),
             Outcome::Inconclusive(open) => open.clone(),
-            Outcome::Failed(_) => self.doubts(judged, deployment, system),
+            Outcome::Failed(_) => {
+                let requirements = &required_of_others(self.requirements, review);
+                Lint { requirements, ..self }.doubts(judged, deployment, system)
+            }
         };
         let mut settings = BTreeSet::new();
         for unknown in open {

@@ -12,6 +12,7 @@ use crate::platform::Exposure;
 
 pub(super) const FAILOVER: &str = "failover";
 pub(super) const ONE_DISK: &str = "one-disk";
+const UNSYNCED: &str = "unsynced";
 pub(super) const NO_VOLUME: &str = "no-volume";
 pub(super) const ANY_SIZE: &str = "any-size";
 pub(super) const SIZE: &str = "size";
@@ -32,6 +33,9 @@ pub(super) fn of_unmet(requirement: Requirement, required: &Requirements, group:
         Requirement::Failures => failures(group),
         Requirement::Rack => zones(group, Domain::Rack),
         Requirement::DataCentre => zones(group, Domain::Region),
+        Requirement::Durability if required.lacks_only_sync(&group.answer) => {
+            vec![UNSYNCED.to_owned()]
+        }
         Requirement::Durability => losses(group),
         Requirement::Consistency | Requirement::Latency | Requirement::Staleness => {
             let required = required.condition.map(|condition| format!("required={condition:?}"));

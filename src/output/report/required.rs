@@ -6,7 +6,7 @@ use quorate_explain::Sides;
 use quorate_harness::promise::Condition;
 use quorate_run::answer::{Content, Facts, Rank};
 use quorate_run::judge::Mark;
-use quorate_workload::guarantee::{RequiredModel, Requirement, Requirements};
+use quorate_workload::guarantee::{RequiredModel, Requirement, Requirements, Syncing};
 
 use super::counted;
 
@@ -51,7 +51,8 @@ impl Required {
             let zones =
                 requirements.zones.iter().map(|domain| format!(" or a {}", zone(*domain).1));
             let zones: String = zones.collect();
-            let words = match (requirements.spares_only_disk, requirements.needs_sync) {
+            let needs_sync = requirements.syncing == Syncing::BeforeAck;
+            let words = match (requirements.spares_only_disk, needs_sync) {
                 (true, false) => format!("{DURABLE} a restart"),
                 (true, true) => format!("{DURABLE} a power failure"),
                 (false, false) => format!("{DURABLE} failovers and the loss of a disk{zones}"),
@@ -150,6 +151,10 @@ impl Required {
             let own = reasons.iter().filter(|(other, _)| *other == kind);
             let why = own.map(|(_, why)| why.as_str()).collect::<Vec<_>>().join("; ");
             let text = match kind {
+                // The headline or a finding has the reason, which may be a power failure.
+                Requirement::Durability if why.is_empty() && mark_of(kind) == Mark::Violated => {
+                    DURABLE.to_owned()
+                }
                 _ if why.is_empty() => words,
                 Requirement::Durability => format!("{DURABLE}: {why}"),
                 _ => format!("{words}: {why}"),

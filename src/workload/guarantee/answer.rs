@@ -7,12 +7,12 @@ use quorate_databases::topology::{Layout, Node, Replicas, Tolerance};
 use quorate_harness::promise::{
     Condition, Hazards, Promise, data_centre_guarantees, keeps_acknowledged,
 };
-use quorate_harness::protocol::{Configuration, Durability, Setting};
+use quorate_harness::protocol::{Configuration, Setting};
 use quorate_harness::runbook::Outage;
 
 use super::durability::cause_of_loss;
 use super::events::Events;
-use super::{Breach, Cause, Question, StepAnswer, impairment};
+use super::{Breach, Cause, Question, StepAnswer, Syncing, impairment};
 use crate::Remedies;
 use crate::guarantee::impairment::{cause_of, impaired_by};
 use crate::like::{assumptions_on, configuration_of};
@@ -48,8 +48,7 @@ pub struct Guarantee {
     pub loss: Option<Cause>,
     /// Whether a replica that lags may answer a read.
     pub may_lag: bool,
-    /// Whether writes are acknowledged before they are on disk.
-    pub needs_power: bool,
+    pub syncing: Syncing,
     /// What elects the leader, if nothing says where those nodes are.
     pub unplaced_electors: Option<&'static str>,
 }
@@ -162,7 +161,7 @@ pub fn guarantee_for(
         steps: events.map_or_default(Events::steps),
         loss: cause_of_loss(&config, Some(&modelled), question.hazards, &promise),
         may_lag: reads_may_lag(&config, promise.condition),
-        needs_power: config.durability != Durability::SyncBeforeAck,
+        syncing: Syncing::of(choice, &config),
         unplaced_electors: (behaviour.electors)(choice).filter(|_| {
             let mut roles = deployment.topology.nodes.iter().flat_map(|node| &node.roles);
             choice.n() > 1 && !roles.any(|role| role.is_separate())

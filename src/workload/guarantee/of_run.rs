@@ -6,7 +6,7 @@ use quorate_harness::promise::{Condition, Hazards, Promise, promise};
 use quorate_harness::protocol::Configuration;
 
 use super::durability::OfRun;
-use super::{Breach, Cause, Consistency, Failure, Guaranteed, StepAnswer};
+use super::{Breach, Cause, Consistency, Failure, Guaranteed, StepAnswer, Syncing};
 use crate::{Target, Workload, promise_for_objects};
 
 impl Workload {
@@ -134,7 +134,7 @@ impl Workload {
                 may_lag: false,
                 breach: breach.filter(Breach::is_of_runbook),
             },
-            needs_power: false,
+            syncing: Syncing::BeforeAck,
             durability: Vec::from_iter(loss.map(|cause| (Failure::Assumed, cause))),
             availability: Vec::from_iter(self.outage().map(|cause| (Failure::Assumed, cause))),
         }

@@ -3,7 +3,7 @@
 use quorate_databases::topology::Domain;
 use quorate_harness::promise::Condition;
 
-use super::{Answer, Breach, Cause, Severity, Weakness};
+use super::{Answer, Breach, Cause, Severity, Syncing, Weakness};
 
 #[derive(Debug, Clone)]
 pub struct Guaranteed {
@@ -12,8 +12,7 @@ pub struct Guaranteed {
     pub durability: Vec<(Failure, Cause)>,
     /// The ways to stop reads or writes, the worst first.
     pub availability: Vec<(Failure, Cause)>,
-    /// Whether writes are acknowledged before they are on disk.
-    pub needs_power: bool,
+    pub syncing: Syncing,
 }
 
 #[derive(Debug, Clone)]
@@ -96,7 +95,7 @@ impl Answer {
             may_lag: guarantee.may_lag,
             breach: guarantee.breach.clone().filter(Breach::is_of_runbook),
         };
-        Guaranteed { consistency, durability, availability, needs_power: guarantee.needs_power }
+        Guaranteed { consistency, durability, availability, syncing: guarantee.syncing }
     }
 
     /// Unless a quorum of its replicas decides, a cluster may go on without all nodes that have some write.

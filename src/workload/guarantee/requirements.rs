@@ -8,7 +8,7 @@ use quorate_databases::topology::Domain;
 use quorate_harness::promise::Condition;
 use serde::Serialize;
 
-use super::{Answer, Cause, Consistency, Failure, Guaranteed, Severity};
+use super::{Answer, Cause, Consistency, Failure, Guaranteed, Severity, Syncing};
 
 /// What must hold.
 #[derive(Debug, Clone, Default)]
@@ -25,8 +25,8 @@ pub struct Requirements {
     pub implied: Option<Model>,
     /// How the usual safe setting reads, if `condition` is its guarantee rather than a model that the user has named.
     pub usual_reads: Option<UsualReads>,
-    /// Whether acknowledged writes must also survive a power failure.
-    pub needs_sync: bool,
+    /// The least that is acceptable, if `durability` is required.
+    pub syncing: Syncing,
     /// Whether there is only one replica, whose disk need not be survived.
     pub spares_only_disk: bool,
 }
@@ -135,6 +135,11 @@ impl Requirements {
         self.unmet_by(&answer.guaranteed())
     }
 
+    /// Whether a power failure is the only way in which an answer loses a write that it must keep.
+    pub fn lacks_only_sync(&self, answer: &Answer) -> bool {
+        self.check(&answer.guaranteed()).iter().any(|(_, cause)| matches!(cause, Cause::Unsynced))
+    }
+
     pub fn unmet_by(&self, guaranteed: &Guaranteed) -> Vec<Unmet> {
         let all = self.check(guaranteed).into_iter();
         all.map(|(requirement, cause)| Unmet { requirement, why: cause.to_string() }).collect()
@@ -176,7 +181,7 @@ impl Requirements {
                 && matches!(cause, Cause::Weakness(weakness) if weakness.severity == Severity::NodeLoses)
         };
         let mut causes = guaranteed.durability.iter().filter(must_survive).map(|(_, cause)| cause);
-        let unsynced = (self.needs_sync && guaranteed.needs_power).then_some(Cause::Unsynced);
+        let unsynced = (guaranteed.syncing < self.syncing).then_some(Cause::Unsynced);
         causes.find(|cause| !is_spared(cause)).cloned().or(unsynced).filter(|_| self.durability)
     }
 }

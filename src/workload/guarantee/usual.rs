@@ -20,7 +20,7 @@ impl Requirements {
             UsualReads { needs_clocks: guarantee.needs_clocks(), may_lag: guarantee.may_lag };
         Some(Self {
             usual_reads: Some(reads),
-            needs_sync: !guarantee.needs_power,
+            syncing: guarantee.syncing,
             ..Self::of_quorums(guarantee.promise.condition, settings.n())
         })
     }

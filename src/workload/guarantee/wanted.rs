@@ -8,7 +8,7 @@ use quorate_harness::support::wording::list;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{LatencyLimit, RequiredModel, Requirements};
+use super::{LatencyLimit, RequiredModel, Requirements, Syncing};
 
 /// The weakest guarantees that can be required.
 pub const CONDITIONS: [(Condition, &str); 6] = [
@@ -127,7 +127,7 @@ impl Wanted {
 
     /// Only these requirements, and the two that each implies: operations work, and acknowledged writes survive.
     pub fn alone(&self) -> Result<Requirements, String> {
-        self.over(Requirements::default())
+        self.over(Requirements { syncing: Syncing::LaterAsUsual, ..Requirements::default() })
     }
 
     /// These requirements, and the usual ones where the user has stated none.
