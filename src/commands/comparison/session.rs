@@ -10,7 +10,8 @@ use anyhow::{Context, Result, bail};
 use quorate_checker::Cancel;
 use quorate_compare::verdict::{Baseline, Compared, Provenance, Regressions};
 use quorate_compare::{Benchmark, Gate, Results, Step};
-use quorate_explain::name_a_store;
+use quorate_databases::settings::{PLAIN_QUORUMS, Settings};
+use quorate_explain::{name_a_store, other_style};
 use quorate_harness::protocol::Configuration;
 use quorate_harness::support::escape;
 use quorate_harness::support::warnings::{self, warn};
@@ -147,18 +148,23 @@ impl Comparison {
     /// Whether it is about plain N, R and W, and nothing says for which store. A baseline is about one store.
     pub fn has_open_style(&self) -> bool {
         let Request { file, cluster, .. } = &self.request;
-        let is_plain =
-            !self.request.is_real() && !self.request.is_model() && self.protocol.is_empty();
-        let config = cluster
-            .database
-            .plain_quorums(&file.as_ref().map_or_default(|file| file.content.clone()));
+        let (database, like) = (&cluster.database, cluster.like.as_deref());
+        let is_plain = if !database.from.is_empty() {
+            let deployment = database.without_settings().deployment(like, Vec::new());
+            deployment.is_ok_and(|deployment| other_style(&deployment).is_some())
+        } else if let Some(like) = like {
+            Settings::named(like).is_some_and(|system| system.name == PLAIN_QUORUMS)
+        } else {
+            let file = file.as_ref().map_or_default(|file| file.content.clone());
+            database.plain_quorums(&file).is_some_and(|config| !name_a_store(&config.settings))
+        };
         is_plain
+            && !self.request.is_real()
+            && self.protocol.is_empty()
             && self.baseline.is_none()
             && self.save.is_none()
             && !file.as_ref().is_some_and(|file| file.content.has("cluster.protocol"))
-            && config.is_some_and(|config| {
-                !name_a_store(&config.settings) && !name_a_store(&cluster.database.of("").settings)
-            })
+            && !name_a_store(&database.of("").settings)
     }
 
     /// Measures all rows, for each store that the user may have.
