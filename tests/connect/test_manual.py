@@ -31,7 +31,7 @@ COMPLETED = {
     "quorate systems NAME": ["quorate systems etcd"],
     "quorate systems install": ["quorate systems install etcd"],
     "quorate torture --system VERSION --time-limit 10m": ["quorate torture --system etcd --time-limit 10m"],
-    "quorate run quorate.toml --acks 1": ["quorate init kafka", "{} --seed 1"],
+    "quorate run quorate.toml --acks 1": ["quorate init kafka", "{} --seed 1  # exits with 1"],
     "quorate check history.jsonl --model set --consistency convergence": [
         "quorate run crdt-set --seed 1 && cp store/*/history.jsonl .",
         "{}",
