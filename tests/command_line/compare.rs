@@ -427,8 +427,11 @@ mod slow {
 fn plain_quorums_cover_both_stores_however_they_are_named() {
     let shell = Shell::new();
     shell.write("cluster.toml", "system = 'quorums'\nrf = 3\n");
+    shell.write("workload.toml", "[like]\ndatabase = 'quorums'\nrf = 3\n");
     let rest = "-r 2 -w 2 --consistency linearizable --nemesis healthy --rounds 2 --ops 200";
-    for cluster in ["-n 3", "quorums --rf 3", "--like quorums -n 3", "--from cluster.toml"] {
+    for cluster in
+        ["-n 3", "quorums --rf 3", "--like quorums -n 3", "--from cluster.toml", "workload.toml"]
+    {
         let called = shell.quorate(&format!("compare {cluster} {rest}")).ends(2);
         assert!(called.out.contains("that depends on your store"), "{cluster}: {}", called.out);
         shell.quorate(&format!("compare {cluster} {rest} --style atomic")).ends(0);

@@ -149,21 +149,26 @@ impl Comparison {
     pub fn has_open_style(&self) -> bool {
         let Request { file, cluster, .. } = &self.request;
         let (database, like) = (&cluster.database, cluster.like.as_deref());
-        let is_plain = if !database.from.is_empty() {
-            let deployment = database.without_settings().deployment(like, Vec::new());
-            deployment.is_ok_and(|deployment| other_style(&deployment).is_some())
-        } else if let Some(like) = like {
-            Settings::named(like).is_some_and(|system| system.name == PLAIN_QUORUMS)
-        } else {
-            let file = file.as_ref().map_or_default(|file| file.content.clone());
-            database.plain_quorums(&file).is_some_and(|config| !name_a_store(&config.settings))
-        };
+        let content = file.as_ref().map_or_default(|file| file.content.clone());
+        let is_plain =
+            if let Some(like) = like.filter(|_| database.from.is_empty() && file.is_none()) {
+                Settings::named(like).is_some_and(|system| system.name == PLAIN_QUORUMS)
+            } else if self.request.is_model() || content.database().is_some() {
+                // The files may name the database and the style. Options may be lists, so they are looked at below.
+                let mut request = self.request.clone();
+                request.cluster.database = database.without_settings();
+                let deployment = request.subject(true).and_then(|subject| subject.deployment());
+                deployment.is_ok_and(|deployment| other_style(&deployment).is_some())
+            } else {
+                let config = database.plain_quorums(&content);
+                !content.has("cluster.protocol")
+                    && config.is_some_and(|config| !name_a_store(&config.settings))
+            };
         is_plain
             && !self.request.is_real()
             && self.protocol.is_empty()
             && self.baseline.is_none()
             && self.save.is_none()
-            && !file.as_ref().is_some_and(|file| file.content.has("cluster.protocol"))
             && !name_a_store(&database.of("").settings)
     }
 
