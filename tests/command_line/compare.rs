@@ -437,3 +437,37 @@ fn plain_quorums_cover_both_stores_however_they_are_named() {
         shell.quorate(&format!("compare {cluster} {rest} --style atomic")).ends(0);
     }
 }
+
+#[test]
+fn the_cluster_that_is_compared_decides_whether_the_store_is_open() {
+    let shell = Shell::new();
+    shell.write("quorums.toml", "system = 'quorums'\nrf = 3\n");
+    shell.write("cassandra.toml", "system = 'cassandra'\nrf = 3\n");
+    let workloads = [
+        ("[clients]\nkeys = 2", true),
+        ("[cluster]\nprotocol = 'abd'", false),
+        ("[like]\ndatabase = 'quorums'\nrf = 3", true),
+        ("[like]\ndatabase = 'quorums'\nrf = 3\nsettings = { style = 'atomic' }", false),
+        ("[like]\ndatabase = 'cassandra'\nrf = 3", false),
+    ];
+    let options = [
+        ("", None),
+        ("--like quorums", Some(true)),
+        ("--from quorums.toml", Some(true)),
+        ("--like cassandra", Some(false)),
+        ("--from cassandra.toml", Some(false)),
+    ];
+    let rest = "--read quorum --write quorum --consistency linearizable --nemesis healthy --rounds 2 --ops 200";
+    for (workload, of_workload) in workloads {
+        shell.write("workload.toml", workload);
+        for (option, of_option) in options {
+            let called = shell.quorate(&format!("compare workload.toml {option} {rest}"));
+            assert_ne!(called.code, Some(254), "{workload}, {option}: {called:#?}");
+            assert_eq!(
+                called.out.contains("that depends on your store"),
+                of_option.unwrap_or(of_workload),
+                "{workload}, {option}: {called:#?}"
+            );
+        }
+    }
+}

@@ -150,20 +150,21 @@ impl Comparison {
         let Request { file, cluster, .. } = &self.request;
         let (database, like) = (&cluster.database, cluster.like.as_deref());
         let content = file.as_ref().map_or_default(|file| file.content.clone());
-        let is_plain =
-            if let Some(like) = like.filter(|_| database.from.is_empty() && file.is_none()) {
-                Settings::named(like).is_some_and(|system| system.name == PLAIN_QUORUMS)
-            } else if self.request.is_model() || content.database().is_some() {
-                // The files may name the database and the style. Options may be lists, so they are looked at below.
-                let mut request = self.request.clone();
-                request.cluster.database = database.without_settings();
-                let deployment = request.subject(true).and_then(|subject| subject.deployment());
-                deployment.is_ok_and(|deployment| other_style(&deployment).is_some())
-            } else {
-                let config = database.plain_quorums(&content);
-                !content.has("cluster.protocol")
-                    && config.is_some_and(|config| !name_a_store(&config.settings))
-            };
+        let are_quorums =
+            |name: &str| Settings::named(name).is_some_and(|system| system.name == PLAIN_QUORUMS);
+        // As in the rows, a database in the options replaces the cluster of the workload.
+        let is_plain = if !database.from.is_empty() {
+            let deployment = database.without_settings().deployment(like, Vec::new());
+            deployment.is_ok_and(|deployment| other_style(&deployment).is_some())
+        } else if let Some(like) = like {
+            are_quorums(like)
+        } else if let Some(config) = content.database() {
+            are_quorums(&config.system) && !name_a_store(&config.settings)
+        } else {
+            let config = database.plain_quorums(&content);
+            !content.has("cluster.protocol")
+                && config.is_some_and(|config| !name_a_store(&config.settings))
+        };
         is_plain
             && !self.request.is_real()
             && self.protocol.is_empty()
