@@ -48,13 +48,15 @@ fn check(system: &str, required: &[&str]) {
     let levels = settings.iter().filter(|it| ["read", "write"].contains(&it.option));
     let levels: Vec<String> = levels.map(|it| format!("--{}=every", it.option)).collect();
     let levels: Vec<&str> = levels.iter().map(String::as_str).collect();
-    let (of_compare, compared) = quorate(
+    let (_, compared) = quorate(
         &[&["compare", "--like", system, "--rf", "3"], &levels[..], required, &load].concat(),
     );
     let missed: Vec<usize> =
         items(&compared["ranking"]).iter().map(|row| items(&row["unmet"]).len()).collect();
     // If only the atomic store of plain quorums passes, both must say that it depends on the store.
-    let is_found = code == 0 || (code, of_compare) == (2, 2);
+    let is_open =
+        |json: &Value| json["headline"]["text"] == "Inconclusive: that depends on your store";
+    let is_found = code == 0 || is_open(&recommended) && is_open(&compared);
     assert!(missed[0] > 0 || is_found && missed.is_sorted(), "{system} {required:?}: {missed:?}");
     assert!(missed[0] == 0 || !missed.contains(&0), "{system} {required:?}: {missed:?}");
 }
