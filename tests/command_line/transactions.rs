@@ -112,3 +112,67 @@ fn a_certificate_names_the_field_with_the_version_order() {
     assert_eq!(shell.json("proof.json")["reading"]["version_order"], "ts");
     shell.quorate(&format!("{check} --version-order commit")).ends(254);
 }
+
+/// The histories of these files as one, each as an object of its own. They follow each other, and use the same keys.
+fn as_objects(files: &[std::path::PathBuf], in_value: bool) -> String {
+    let mut text = String::new();
+    for (key, file) in (0..).zip(files) {
+        for line in std::fs::read_to_string(file).expect("it is readable").lines() {
+            let event: serde_json::Value = serde_json::from_str(line).expect("it is JSON");
+            let Some(process) = event["process"].as_u64() else { continue };
+            let mut keyed = serde_json::json!({ "process": process + 1000 * key, "type": event["type"], "f": "txn" });
+            if in_value {
+                keyed["value"] = serde_json::json!([key, event["value"]]);
+            } else {
+                keyed["key"] = key.into();
+                keyed["value"] = event["value"].clone();
+            }
+            text += &format!("{keyed}\n");
+        }
+    }
+    text
+}
+
+#[test]
+fn transactions_with_different_keys_are_as_valid_as_each_object() {
+    let shell = Shell::new();
+    for model in ["list-append", "multi-register"] {
+        let files = |folder: &str| {
+            let all = std::fs::read_dir(project(&format!("histories/{model}/{folder}"))).unwrap();
+            let mut all: Vec<_> = all.map(|file| file.unwrap().path()).collect();
+            all.retain(|file| file.extension().is_some_and(|ending| ending == "jsonl"));
+            all.sort();
+            all
+        };
+        let valid = files("linearizable").swap_remove(0);
+        let others = files("not-linearizable").into_iter().map(|invalid| (invalid, 1));
+        for (other, code) in [(valid.clone(), 0)].into_iter().chain(others) {
+            for in_value in [false, true] {
+                shell.write(
+                    "h.jsonl",
+                    as_objects(&[valid.clone(), other.clone(), valid.clone()], in_value),
+                );
+                shell.quorate("check h.jsonl --certificate proof.json").ends(code);
+                shell.quorate("verify h.jsonl proof.json").ends(0);
+            }
+        }
+    }
+}
+
+#[test]
+fn each_object_of_transactions_has_the_initial_values() {
+    let shell = Shell::new();
+    let read = |key: u8, completed: u8| {
+        format!(
+            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"txn\",\"key\":{key},\"value\":[[\"r\",\"x\",null]]}}\n\
+             {{\"process\":0,\"type\":\"ok\",\"f\":\"txn\",\"key\":{completed},\"value\":[[\"r\",\"x\",5]]}}\n"
+        )
+    };
+    for history in [read(1, 1), read(1, 1) + &read(2, 2)] {
+        shell.write("h.jsonl", history);
+        shell.quorate(r#"check h.jsonl --initial {"x":6}"#).ends(1);
+        shell.quorate(r#"check h.jsonl --initial {"x":5}"#).ends(0);
+    }
+    shell.write("h.jsonl", read(1, 2));
+    assert!(shell.quorate("check h.jsonl").ends(254).err.contains("the key of the invocation"));
+}

@@ -86,7 +86,7 @@ fn told_by_value(event: &Event) -> Keyed {
     match (f, value) {
         _ if !is_key => Keyed::ByField,
         (f, Datum::Nil) if WITHOUT_ARGUMENT.contains(&f) => Keyed::ByTuple,
-        ("insert", Datum::List(_)) => Keyed::ByTuple,
+        ("insert" | "txn", Datum::List(_)) => Keyed::ByTuple,
         ("cas", Datum::List(_)) => Keyed::Unknown,
         ("cas", _) => Keyed::ByField,
         _ => Keyed::Unknown,

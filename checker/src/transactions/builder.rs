@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustc_hash::FxHashMap;
 
 use super::history::{Act, Kind, Step, Transaction, TransactionHistory};
+use super::objects::name_in_object;
 use super::predicate::{Predicate, PredicateRead, VersionSets};
 use crate::call::{Call, Outcome};
 use crate::datum::{Datum, brief};
@@ -82,6 +83,9 @@ impl TransactionBuilder {
             Entry::Transaction(plain) => Cow::Owned(plain.without_steps()),
             _ => entry.whole(),
         };
+        if event.process != Process::Nemesis {
+            self.history.objects.enter(event.line, event.key.as_ref())?;
+        }
         if let Some(alias) = self.alias(entry)? {
             event.to_mut().process = Process::Client(alias);
         }
@@ -105,6 +109,7 @@ impl TransactionBuilder {
                 other => return wrong(&format!("unknown function `{}`", brief(other)), "txn"),
             }
             let from = history.steps.len() as u32;
+            history.objects.invoke(history.transactions.len());
             history.add_steps(*kind, entry, None)?;
             let steps = (from, history.steps.len() as u32);
             history.transactions.push(call.with(Transaction { outcome: Outcome::Info, steps }));
@@ -120,6 +125,7 @@ impl TransactionBuilder {
             *is_done = true;
             return Ok(());
         };
+        history.objects.complete(number, event.line)?;
         if outcome == Outcome::Ok {
             let from = history.steps.len();
             history.add_steps(*kind, entry, Some(number as u32))?;
@@ -217,6 +223,15 @@ impl TransactionBuilder {
         initial: &mut Vec<(Value, Value)>,
     ) -> Result<TransactionHistory, ReadError> {
         let mut history = TransactionHistory { event_count: self.open.position, ..self.history };
+        history.objects.simplify(&mut history.keys);
+        if history.objects.has_several() {
+            if self.init.is_some() || history.steps.iter().any(|step| step.key == ALL_KEYS) {
+                let problem =
+                    "transactions have different keys, and there is an `init` or a predicate read";
+                return Err(ReadError::new(0, problem, "one file for each key"));
+            }
+            history.repeat_for_objects(initial);
+        }
         if let Some(value) = self.value_of_all {
             let keys = (0..history.keys.len() as u32).map(|key| history.keys.get(ValueId(key)));
             initial.extend(
@@ -261,8 +276,12 @@ struct KeyNames(FxHashMap<Value, Value>);
 
 impl KeyNames {
     fn of(history: &TransactionHistory) -> Self {
+        Self::new((0..history.keys.len() as u32).map(|key| history.keys.get(ValueId(key))))
+    }
+
+    fn new<'k>(keys: impl Iterator<Item = &'k Value>) -> Self {
         let mut names = FxHashMap::default();
-        for key in (0..history.keys.len() as u32).map(|key| history.keys.get(ValueId(key))) {
+        for key in keys {
             names.insert(key.clone(), key.clone());
             let shown =
                 if let Value::Text(text) = key { text.to_string() } else { key.to_string() };
@@ -303,6 +322,22 @@ fn rows(event: &Event, datum: &Datum) -> Result<Vec<(Value, Value)>, ReadError> 
 }
 
 impl TransactionHistory {
+    /// Gives each object the initial values. A name that no object has stays, and is an error later.
+    fn repeat_for_objects(&self, initial: &mut Vec<(Value, Value)>) {
+        let keys = (0..self.keys.len() as u32).map(|key| self.keys.get(ValueId(key)));
+        let named: Vec<(Value, &Value)> =
+            keys.map(|key| (name_in_object(key).unwrap_or_else(|| key.clone()), key)).collect();
+        let names = KeyNames::new(named.iter().map(|(name, _)| name));
+        for (name, value) in std::mem::take(initial) {
+            let before = initial.len();
+            let alike = named.iter().filter(|(own, _)| own == names.key(&name));
+            initial.extend(alike.map(|(_, key)| ((*key).clone(), value.clone())));
+            if initial.len() == before {
+                initial.push((name, value));
+            }
+        }
+    }
+
     fn unused_key(&self, name: &Value) -> ReadError {
         let known = (0..self.keys.len() as u32).map(|key| self.keys.get(ValueId(key)).to_string());
         let shown = known.take(KEYS_SHOWN).collect::<Vec<_>>().join(", ");
@@ -368,7 +403,9 @@ impl TransactionHistory {
         entry: &Entry,
         committed: Option<u32>,
     ) -> Result<(), ReadError> {
-        if let Entry::Transaction(plain) = entry {
+        if let Entry::Transaction(plain) = entry
+            && !self.objects.is_within_one()
+        {
             let from = self.steps.len();
             let added = plain.steps.iter().map(|step| {
                 let step = self.plain_step(kind, step, committed.is_some())?;
@@ -441,7 +478,7 @@ impl TransactionHistory {
             let problem = format!("found {} as the key, {}", key.kind(), key.brief());
             wrong(problem, "a key: an integer, a string, a boolean or a keyword")
         })?;
-        let key = self.keys.intern(&key).0;
+        let key = self.keys.intern(&self.objects.qualify(key)).0;
         let act = match (kind, function.as_function(), value) {
             (Kind::Lists, Some("append" | "a"), _) => Act::Append(self.intern(event, value)?),
             (Kind::Registers, Some("w" | "write" | "insert"), _)

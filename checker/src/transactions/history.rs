@@ -2,6 +2,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::objects::Objects;
 use super::predicate::PredicateRead;
 use crate::call::{Call, OPEN, Outcome};
 use crate::model::KeyOrder;
@@ -75,6 +76,7 @@ pub(crate) struct TransactionHistory {
     pub(super) elements: Vec<ValueId>,
     /// The predicate reads of each committed transaction, while the history is being read.
     pub(super) predicate_reads: FxHashMap<u32, Vec<PredicateRead>>,
+    pub(super) objects: Objects,
 }
 
 impl TransactionHistory {

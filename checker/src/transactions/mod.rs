@@ -17,6 +17,7 @@ mod key_order;
 mod lists;
 mod local_anomalies;
 mod missed;
+mod objects;
 mod order;
 mod precedences;
 mod predicate;
