@@ -1,4 +1,4 @@
-//! Which containers a question may start on data that exists.
+//! Which containers Quorate may start on data that exists.
 //!
 //! Two rules hold whatever a command looks like. A service whose completion another one awaits is never started. And no
 //! two started containers write to the same data.

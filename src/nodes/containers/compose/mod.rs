@@ -58,7 +58,8 @@ pub(super) fn find(
         })?;
         containers = project.containers()?;
     }
-    announce(&containers, search);
+    // A start has already said which services it has left stopped.
+    announce(&containers, !search.is_inspection && started.is_none());
     let host = Host::of(engine, &containers.own)?;
     let all = host.view(&containers.own);
     let mut found = recognise(&all, search.url, search.is_inspection)?;
@@ -102,13 +103,13 @@ fn warn_of_unpublished(cluster: &Recognised) {
 }
 
 /// Says which further files are used, and which containers are not.
-fn announce(Containers { own, others }: &Containers, search: Search<'_>) {
+fn announce(Containers { own, others }: &Containers, names_stopped: bool) {
     for inspected in own {
         let Container { name, is_running, .. } = &inspected.container;
         if inspected.files.len() > 1 {
             notify_once(&format!("Compose has merged {}", inspected.origin()));
         }
-        if !is_running && !search.is_inspection {
+        if !is_running && names_stopped {
             warn(&format!("the container {name} does not run, so it is not tested"));
         }
     }
@@ -149,8 +150,9 @@ fn check_faults(
                 ));
             }
             Err(why) => {
-                warn(&format!(
-                    "a kill empties the tmpfs of {name}, which could not be read: {why}"
+                return Err(format!(
+                    "a kill would empty the tmpfs of {name}, which may have its data and could not be read: {why}; \
+                     expected other faults than kill"
                 ));
             }
         }

@@ -75,21 +75,8 @@ impl Started {
         containers: &Containers,
         search: Search<'_>,
     ) -> Result<Self, String> {
-        let own = &containers.own;
-        let started = Self::undone_by(for_all(project, "stop", own).into_iter())?;
-        if search.is_inspection {
-            return started.with_servers(project, containers, search);
-        }
-        let services: BTreeSet<&str> = own.iter().map(|one| &*one.container.service).collect();
-        let names = Vec::from_iter(services.clone()).join(", ");
-        notify_once(&format!(
-            "starting the containers of the project ({names}), including any finished jobs; they are stopped again at the end"
-        ));
-        project.compose_until(
-            &["start"].into_iter().chain(services).collect::<Vec<_>>(),
-            search.cancel,
-        )?;
-        Ok(started)
+        let started = Self::undone_by(for_all(project, "stop", &containers.own).into_iter())?;
+        started.with_servers(project, containers, search)
     }
 
     /// Starts only the database. A job or an application could change its data.
@@ -115,10 +102,13 @@ impl Started {
         let names = |all: &[&Inspected]| {
             all.iter().map(|one| &*one.container.service).collect::<Vec<_>>().join(", ")
         };
-        notify_once(&format!("starting the database ({}) for this question", names(&servers)));
+        notify_once(&format!(
+            "starting the database ({}); it is stopped again at the end",
+            names(&servers)
+        ));
         if !others.is_empty() {
             warn(&format!(
-                "these services are not started, since they could change your data: {}",
+                "these services are not started, since they could change your data: {}. To have them, start the project yourself",
                 names(&others)
             ));
         }
@@ -182,10 +172,7 @@ impl Started {
         started.set_undo(containers.into_iter().flatten().chain(caused.map(removal)))?;
         // An empty database may need the jobs, for example to form its replica set.
         if has_data(engine, own, &before, search) {
-            if search.is_inspection {
-                return started.with_servers(project, &created, search);
-            }
-            notify_once("the project has data, and any of its jobs will run again");
+            return started.with_servers(project, &created, search);
         }
         project.compose_until(&["up", "-d", "--no-recreate"], search.cancel)?;
         Ok(started)

@@ -6,7 +6,6 @@
 use std::path::Path;
 
 use quorate_databases::driver::DELETE;
-use quorate_harness::support::warnings::warn;
 use quorate_manifests::storage::Lifetime;
 
 use super::helpers::Helpers;
@@ -44,11 +43,27 @@ pub(super) fn check(
     data_files: &[&str],
     faults: &[&str],
 ) -> Result<(), String> {
-    let (name, deletes) = (pod.name(), faults.contains(&DELETE));
+    let deletes = faults.contains(&DELETE);
     if !deletes && !faults.contains(&"kill") {
         return Ok(());
     }
-    let why = match least_lasting(helpers, (pod, container), data_files) {
+    admit(pod, least_lasting(helpers, (pod, container), data_files), deletes)
+}
+
+/// Allows a kill, and perhaps a deletion, only if the data file that would be lost first is known to outlive it.
+fn admit(
+    pod: &Pod,
+    least_lasting: Result<Option<(Lifetime, String)>, String>,
+    deletes: bool,
+) -> Result<(), String> {
+    let name = pod.name();
+    let unknown = |why: &str| {
+        Err(format!(
+            "{name} might lose its data in a restart, since Quorate cannot show that the data is on a volume: {why}; \
+             expected other faults than kill and delete-pod, or your own commands `kill` and `start` in [system]"
+        ))
+    };
+    let why = match least_lasting {
         Ok(Some((Lifetime::Container, file))) => {
             return Err(format!(
                 "{name} would lose its data in a restart, since {file} is in no volume of the pod; expected a \
@@ -60,11 +75,8 @@ pub(super) fn check(
             format!("{file} is in a hostPath, and no nodeSelector ties the pod to its host")
         }
         Ok(Some((Lifetime::Persistent, _))) => return Ok(()),
-        Ok(None) => "it has no data file that Quorate knows, so its data might not last".to_owned(),
-        Err(why) => {
-            warn(&format!("cannot check that the data of {name} is in a volume: {why}"));
-            "its data might not last".to_owned()
-        }
+        Ok(None) => return unknown("the pod has no data file that Quorate knows"),
+        Err(why) => return unknown(&why),
     };
     if deletes { Err(not_deleted(pod, &why)) } else { Ok(()) }
 }
@@ -76,6 +88,23 @@ pub(super) fn not_deleted(pod: &Pod, why: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_fault_needs_data_that_is_known_to_outlive_it() {
+        let pod = Pod(serde_json::json!({ "metadata": { "name": "db-0" } }));
+        let found = |lifetime| Ok(Some((lifetime, "/data/wal".to_owned())));
+        for (data, may_kill, may_delete) in [
+            (found(Lifetime::Persistent), true, true),
+            (found(Lifetime::Host), true, false),
+            (found(Lifetime::Pod), true, false),
+            (found(Lifetime::Container), false, false),
+            (Ok(None), false, false),
+            (Err("the helper has no `find`".to_owned()), false, false),
+        ] {
+            assert_eq!(admit(&pod, data.clone(), false).is_ok(), may_kill, "{data:?}");
+            assert_eq!(admit(&pod, data.clone(), true).is_ok(), may_delete, "{data:?}");
+        }
+    }
 
     #[test]
     fn the_innermost_mount_holds_a_file() {
