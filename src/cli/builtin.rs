@@ -4,8 +4,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use quorate_databases::driver::Existing;
-use quorate_databases::settings::Settings;
 use quorate_workload::{File, WorkloadError};
+
+use crate::cli::vocabulary::is_database;
 
 /// The files of `workloads/`, by their path in the repository.
 const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/workloads.rs"));
@@ -31,11 +32,14 @@ impl BuiltIn {
         FILES.iter().copied()
     }
 
-    /// Those with this name in any letter case, which may begin with the folder.
+    /// Those with this name in any letter case, which may begin with the folder. The name of a database alone selects no
+    /// real servers.
     pub fn named(name: &str) -> Vec<Self> {
         Self::all()
             .filter(|one| {
-                [one.name(), one.full_name()].iter().any(|own| own.eq_ignore_ascii_case(name))
+                let means_database = is_database(name) && one.text.contains("\n[system]");
+                one.full_name().eq_ignore_ascii_case(name)
+                    || (one.name().eq_ignore_ascii_case(name) && !means_database)
             })
             .collect()
     }
@@ -52,8 +56,7 @@ impl BuiltIn {
 
     /// The shortest name that selects it.
     pub fn unique_name(self) -> &'static str {
-        let is_unique =
-            Self::named(self.name()).len() == 1 && Settings::named(self.name()).is_none();
+        let is_unique = Self::named(self.name()).len() == 1 && !is_database(self.name());
         if is_unique { self.name() } else { self.full_name() }
     }
 

@@ -87,3 +87,18 @@ mod slow {
         assert!(many.out.contains("1 move deep"), "{}", many.out);
     }
 }
+
+#[test]
+fn the_name_of_a_database_starts_no_server() {
+    let shell = Shell::new();
+    for system in quorate_databases::driver::Driver::startable() {
+        for name in [system.facts().name.to_owned(), format!("{}@3.5", system.facts().name)] {
+            let called = shell.quorate(&format!("torture {name} --dry-run"));
+            if called.code == Some(0) {
+                assert!(called.out.contains("simulated"), "{name}: {}", called.out);
+            } else {
+                assert!(called.ends(254).err.contains(&format!("--system {name}")), "{name}");
+            }
+        }
+    }
+}

@@ -8,10 +8,12 @@ use quorate_commands::request::{NamedFile, Request};
 use quorate_databases::MODELLED_SYSTEMS;
 use quorate_databases::settings::{Settings, Variant};
 use quorate_explain::is_deployment;
+use quorate_harness::support::escape::shell_word;
 use quorate_harness::support::wording::list;
 use quorate_workload::File;
 
 use crate::cli::builtin::BuiltIn;
+use crate::cli::vocabulary;
 
 /// The built-in workload with this name, if any.
 pub(in crate::cli) fn built_in(name: &str) -> Result<Option<BuiltIn>> {
@@ -52,6 +54,13 @@ pub(in crate::cli) fn load(path: &Path) -> Result<File> {
             );
         }
         return Ok(one.parse()?);
+    }
+    let has_only_servers = Settings::named(&name).is_none() && Variant::named(&name).is_none();
+    if !path.exists() && vocabulary::is_database(&name) && has_only_servers {
+        bail!(
+            "{name} has no simulation, and a name alone starts no server; expected --system {}",
+            shell_word(&*name)
+        );
     }
     let text = quorate_harness::support::text::read(path).map_err(|error| {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();

@@ -53,6 +53,14 @@ pub(in crate::cli) fn real_name(typed: &str) -> Option<String> {
     Some(format!("{}{version}", system.facts().name))
 }
 
+/// Whether a name is that of a database, perhaps with a version. Such a name alone never starts a server.
+pub(in crate::cli) fn is_database(typed: &str) -> bool {
+    let name = typed.split('@').next().unwrap_or_default();
+    Settings::named(name).is_some()
+        || Variant::named(name).is_some()
+        || driver::named(name).is_some()
+}
+
 /// Whether a path is a directory or a file of a database, as `--from` reads them, and so no workload.
 fn describes_cluster(path: &Path) -> bool {
     let is_toml = || {
@@ -65,12 +73,8 @@ fn describes_cluster(path: &Path) -> bool {
 
 /// The option that a positional argument stands for.
 fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
-    let (path, name) = (Path::new(text), text.split('@').next()?);
-    // A command that runs a test starts the real servers of a variant, if Quorate can.
-    let is_theory = ["explain", "recommend"].contains(&line.name());
-    let is_variant = Variant::named(text).is_some()
-        && !path.exists()
-        && (is_theory || driver::named(text).is_none());
+    let path = Path::new(text);
+    let is_variant = Variant::named(text).is_some() && !path.exists();
     let is_database = Settings::named(text).is_some() || is_variant;
     // The name of a database means that database. The example of the same name has a folder, as in `existing/redis`.
     let means_database = is_database && line.takes("like");
@@ -88,8 +92,7 @@ fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
         () if path.exists() => {
             describes_cluster(path).then_some("from").filter(|_| line.takes("rf"))
         }
-        () => (line.takes("like") && (driver::named(name).is_some() || text.contains('@')))
-            .then_some("system"),
+        () => None,
     }
 }
 

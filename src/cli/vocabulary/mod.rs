@@ -19,7 +19,7 @@ use std::path::Path;
 
 use clap::{ArgAction, ArgMatches, Command};
 
-pub(super) use self::databases::real_name;
+pub(super) use self::databases::{is_database, real_name};
 use self::line::Line;
 pub(super) use self::retyped::Retyped;
 

@@ -47,7 +47,7 @@ fn guesses_become_the_command_that_was_meant() {
         ),
         ("run --system postgres@16 --format json", "run --system=postgresql@16 --json"),
         ("run etcd://127.0.0.1", "run --connect=etcd://127.0.0.1"),
-        ("run etcd@3.5", "run --system=etcd@3.5"),
+        ("run redis-cluster", "run --like=redis-cluster"),
         ("run -n 5 --read 2 --concurrency 20", "run --n=5 --r=2 --clients=20"),
         (
             "torture kafka --unclean --duration 1m",
