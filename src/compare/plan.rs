@@ -312,7 +312,14 @@ impl Benchmark {
             Some(_) => real.clamp(8, 32),
             None => real.clamp(8, 64),
         };
-        row.connections.unwrap_or(per_node * n)
+        let usual = match workload.existing() {
+            // Each node needs a client, and all get the same number.
+            Some(existing) => {
+                (existing.fitting_clients(per_node * n, self.shard.count) / n).max(1) * n
+            }
+            None => per_node * n,
+        };
+        row.connections.unwrap_or(usual)
     }
 
     /// The number of runs in a round, and the measured operations of each.

@@ -27,8 +27,7 @@ impl Benchmark {
             // Runs use the preloaded keys first.
             all.keys = all.keys.max(preload.keys.into());
             all.writes = all.writes.saturating_add(preload.keys.into());
-            all.connections =
-                all.connections.max(self.connections_of_node(row, self.preload_rate()));
+            self.add_clients(&mut all, row, self.preload_rate());
         }
         all
     }
@@ -41,13 +40,14 @@ impl Benchmark {
         all.writes = all.writes.saturating_add(run.writes.saturating_mul(runs));
         all.value_size = all.value_size.max(run.value_size);
         all.is_appended |= run.is_appended;
-        all.connections = all.connections.max(self.connections_of_node(row, rate));
+        self.add_clients(all, row, rate);
     }
 
-    fn connections_of_node(&self, row: &Row, rate: f64) -> u64 {
-        let of_shard =
-            self.connections(row, rate).div_ceil(u32::from(row.workload.config.n).max(1));
-        u64::from(of_shard) * self.shard.count
+    fn add_clients(&self, all: &mut Volume, row: &Row, rate: f64) {
+        let of_shard = u64::from(self.connections(row, rate));
+        let at_node = of_shard.div_ceil(u64::from(row.workload.config.n).max(1));
+        all.connections = all.connections.max(at_node * self.shard.count);
+        all.clients = all.clients.max(of_shard * self.shard.count);
     }
 
     /// The rates of a row, if the cluster bears them all.

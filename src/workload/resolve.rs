@@ -42,7 +42,7 @@ const SETTLE_MAX: Nanos = 60 * 24 * 3600 * SECOND;
 /// Defaults that apply to every kind of node.
 pub(super) mod default {
     pub(super) const NODES: i64 = 3;
-    pub(super) const CLIENTS: i64 = 10;
+    pub(super) const CLIENTS: u32 = 10;
     pub(super) const RUNBOOK_KEYS: i64 = 20;
     /// The largest amount that a program must add to its only counter.
     pub(super) const AMOUNT: u32 = 5;
@@ -75,6 +75,7 @@ pub(super) struct NodeTraits {
     pub(super) clock_skew_unsupported: Option<&'static str>,
     /// `None` unless the nodes are those of a real system.
     pub(super) real: Option<RealCluster>,
+    clients: u32,
     ops: i64,
     pub(super) time_limit: Nanos,
     timeout: Nanos,
@@ -116,6 +117,7 @@ impl NodeTraits {
             has_leader: false,
             clock_skew_unsupported: None,
             real: None,
+            clients: default::CLIENTS,
             ops: 10_000,
             time_limit: 60 * SECOND,
             timeout: 100 * MILLISECOND,
@@ -139,6 +141,7 @@ impl NodeTraits {
             has_leader: real.has_leader(),
             clock_skew_unsupported: real.system.db.clock_skew_unsupported(),
             real: Some(real.clone()),
+            clients: default::CLIENTS,
             ops: 1_000_000,
             time_limit: 30 * SECOND,
             timeout: SECOND,
@@ -164,6 +167,7 @@ impl NodeTraits {
             has_leader: program.has_leader(),
             clock_skew_unsupported: Some("how it reads the clock is unknown"),
             real: None,
+            clients: default::CLIENTS,
             ops: 1_000_000,
             time_limit: 30 * SECOND,
             timeout: SECOND,
@@ -316,6 +320,7 @@ impl File {
             Target::Simulated => NodeTraits::own(protocol),
         };
         if let Target::Existing(existing) = target {
+            traits.clients = existing.fitting_clients(traits.clients, 1);
             super::running::allow_for_failover(self, existing, &mut traits);
         }
         if self.has("runbook") {
@@ -527,7 +532,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         final_repair: false,
         experiments: None,
         audit: None,
-        count: number("clients.count", default::CLIENTS, 100_000)? as u32,
+        count: number("clients.count", traits.clients.into(), 100_000)? as u32,
         registers: RegisterSettings {
             object,
             mix: objects::mix(file, traits, object)?,

@@ -40,6 +40,7 @@ impl Workload {
             value_size: self.real().map_or(0, |real| real.spec().clients.value_size as u64),
             is_appended: !is_register,
             connections: self.clients.count.div_ceil(u32::from(self.config.n).max(1)).into(),
+            clients: self.clients.count.into(),
             repetitions: 1,
         }
     }

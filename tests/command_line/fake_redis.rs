@@ -10,6 +10,9 @@ use std::thread;
 /// With this as its memory, it refuses writes, although INFO shows no limit.
 pub(crate) const FULL: &str = "full:1";
 
+/// With this as its memory, it refuses clients, although INFO shows no limit.
+pub(crate) const CROWDED: &str = "crowded:1";
+
 /// The first node is the primary.
 pub(crate) struct FakeRedis {
     pub(crate) ports: Vec<u16>,
@@ -101,6 +104,9 @@ impl FakeRedis {
         }
         match *words {
             ["SET" | "HSET" | "DEL", ..] if node > 0 => "-READONLY it is a replica\r\n".to_owned(),
+            ["HSET", ..] if memory == CROWDED => {
+                "-ERR max number of clients reached\r\n".to_owned()
+            }
             ["HSET", ..] if memory == FULL => {
                 "-OOM command not allowed when used memory > 'maxmemory'.\r\n".to_owned()
             }

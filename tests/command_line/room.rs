@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::fake_redis::{FULL, FakeRedis};
+use super::fake_redis::{CROWDED, FULL, FakeRedis};
 use super::{Called, Shell};
 
 const MIB: u64 = 1 << 20;
@@ -92,6 +92,26 @@ fn a_dry_run_has_the_size_and_the_room_and_exits_as_its_command_would() {
 }
 
 #[test]
+fn no_load_takes_more_than_half_of_the_free_connections() {
+    for command in &COMMANDS[..3] {
+        for free in [1, 5, 6, 10, 23, 24, 1000] {
+            let cluster =
+                Cluster::with(&format!("maxclients:1000 connected_clients:{}", 1001 - free));
+            // Its commands for faults reserve two more connections.
+            let fits = free >= 10;
+            let called = cluster.quorate(&format!("{command} --dry-run"));
+            let text = said(&called.ends(if fits { 0 } else { 254 }));
+            assert!(text.contains(&format!("has {free} free of 1000 (maxclients)")), "{text}");
+            let taken =
+                text.split("connections at most ").nth(1).and_then(|rest| rest.split(' ').next());
+            let taken: u64 = taken.unwrap().parse().unwrap();
+            assert_eq!(2 * taken <= free, fits, "{command}: {text}");
+            cluster.quorate(&format!("{command} --dry-run --allow-full")).ends(0);
+        }
+    }
+}
+
+#[test]
 fn a_preload_is_refused_if_its_values_alone_take_half_of_the_room_and_never_for_a_tenth() {
     let cluster = Cluster::with(&memory(1100 * MIB, 100 * MIB, 0));
     for size in [300, 1000, 20_000, 200_000] {
@@ -117,7 +137,7 @@ fn only_a_large_load_is_refused_if_the_room_is_unknown() {
 
 #[test]
 fn a_load_stops_at_an_eviction_at_a_refusal_or_before_the_room_runs_out() {
-    let roomy = memory(64 * MIB, 0, 7);
+    let roomy = memory(64 * MIB, 0, 7) + " maxclients:100 connected_clients:1";
     let loads = [
         "run w.toml --duration 1h",
         "torture w.toml --runs 3 --duration 1h",
@@ -128,6 +148,8 @@ fn a_load_stops_at_an_eviction_at_a_refusal_or_before_the_room_runs_out() {
         (memory(64 * MIB, 0, 9), "has evicted 2 keys", "Raise `maxmemory`"),
         (memory(64 * MIB, 60 * MIB, 7), "the room runs out", "Raise `maxmemory`"),
         (FULL.to_owned(), "lack of room: \"OOM command not allowed", "Make room"),
+        (CROWDED.to_owned(), "no free connection: \"ERR max number of clients", "fewer clients"),
+        (format!("{roomy} connected_clients:90"), "the connections run out", "fewer clients"),
     ] {
         for command in loads {
             let cluster = Cluster::with(&roomy);

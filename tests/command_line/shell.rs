@@ -57,7 +57,7 @@ impl Shell {
         Self::called(self.command(arguments).env_remove("QUORATE_LINES"))
     }
 
-    fn called(command: &mut Command) -> Called {
+    pub(crate) fn called(command: &mut Command) -> Called {
         let output = command.output().expect("it starts");
         Called {
             code: output.status.code(),

@@ -11,6 +11,8 @@ mod at_length;
 #[path = "../common/attempts.rs"]
 mod attempts;
 mod bad;
+#[cfg(feature = "tls")]
+mod certificates;
 mod compare;
 mod compose;
 mod confirmed;
@@ -21,6 +23,8 @@ mod known;
 #[path = "../live/left.rs"]
 mod left;
 mod lifecycle;
+mod neighbours;
+mod one_server;
 mod pages;
 mod rules;
 #[path = "../common/runbooks.rs"]

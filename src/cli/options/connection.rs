@@ -90,7 +90,7 @@ impl ContainerArgs {
 #[derive(Debug, Clone, Copy, Args)]
 pub(in crate::cli) struct AllowFullArgs {
     /// Write to a cluster that already runs even if the load may not fit, and go on if it evicts keys, as a cache that is
-    /// always full does. This can lose the data of other applications.
+    /// always full does. This can lose the data of other applications, and take their connections.
     #[arg(long)]
     pub(in crate::cli) allow_full: bool,
 }

@@ -15,6 +15,8 @@ use crate::cluster::steering::Steering;
 
 #[cfg(feature = "tls")]
 mod tls;
+#[cfg(feature = "tls")]
+mod trusted;
 
 #[cfg(feature = "tls")]
 use tls::Tls;
@@ -79,6 +81,15 @@ pub struct TlsFiles {
     pub identity: Option<(PathBuf, PathBuf)>,
 }
 
+/// Which certificates of a server must have the name of its host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HostCheck {
+    Never,
+    /// Those that an authority has issued. A certificate that is trusted by itself identifies its server without a name.
+    UnlessTrusted,
+    Always,
+}
+
 /// An open connection.
 pub type Stream = Box<dyn Duplex>;
 
@@ -94,7 +105,7 @@ enum Tls {}
 
 #[cfg(not(feature = "tls"))]
 impl Tls {
-    fn new(_files: &TlsFiles, _host: &str, _checks_hostname: bool) -> io::Result<Self> {
+    fn new(_files: &TlsFiles, _host: &str, _host_check: HostCheck) -> io::Result<Self> {
         Err(io::Error::other(quorate_harness::support::feature::missing_feature("tls")))
     }
 
@@ -134,17 +145,17 @@ impl Access {
     /// # Errors
     /// If a file cannot be used.
     pub fn new(login: Option<Login>, files: Option<&TlsFiles>, host: &str) -> io::Result<Self> {
-        Self::with_tls(login, files, host, true)
+        Self::with_tls(login, files, host, HostCheck::UnlessTrusted)
     }
 
-    /// The same, where the certificate may have any name unless `checks_hostname`.
+    /// Like [`Self::new`], with a choice of the certificates that must have that name.
     pub fn with_tls(
         login: Option<Login>,
         files: Option<&TlsFiles>,
         host: &str,
-        checks_hostname: bool,
+        host_check: HostCheck,
     ) -> io::Result<Self> {
-        let tls = files.map(|files| Tls::new(files, host, checks_hostname)).transpose()?;
+        let tls = files.map(|files| Tls::new(files, host, host_check)).transpose()?;
         let encryption = tls.map_or(Encryption::Off, Encryption::Required);
         Ok(Self { login, encryption, ..Self::default() })
     }

@@ -1,6 +1,8 @@
-//! Tells the refusal of a full store from other errors.
+//! Tells the refusal of a store that is full, or has no free connection, from other errors.
 
-use quorate_harness::client::{KnownError, StoreError};
+use std::fmt::Display;
+
+use quorate_harness::client::{KnownError, Response, StoreError};
 
 /// Whether an error of a store, or of a user's client program, refuses a write for lack of room.
 pub fn is_lack_of_room(error: &str) -> bool {
@@ -41,14 +43,71 @@ pub fn is_lack_of_room(error: &str) -> bool {
         || PHRASES.iter().any(|phrase| lower.contains(phrase))
 }
 
-/// An error with the words of the store if these refuse a write for lack of room, so that the load stops and quotes them.
+/// Whether an error of a store, or of a user's client program, refuses a connection because there are too many.
+pub fn is_lack_of_connections(error: &str) -> bool {
+    /// `too_many_connections` of PostgreSQL, whose message depends on the language of the server.
+    const POSTGRESQL: &str = "53300 ";
+    const PHRASES: [&str; 11] = [
+        // MySQL, for the limits of the server, of all users and of one account.
+        "(error 1040)",
+        "(error 1203)",
+        "max_user_connections",
+        // Redis
+        "max number of clients",
+        // NATS, for the limits of the server and of an account.
+        "maximum connections exceeded",
+        "active connections exceeded",
+        // PgBouncer
+        "no more connections allowed",
+        // The drivers in client programs quote these.
+        "remaining connection slots",
+        "too many clients",
+        "too many connections",
+        "too many open connections",
+    ];
+    let lower = error.to_ascii_lowercase();
+    error.starts_with(POSTGRESQL) || PHRASES.iter().any(|phrase| lower.contains(phrase))
+}
+
+/// The response of a client that could not connect. A refusal for lack of connections keeps the words of the store.
+pub(crate) fn not_connected(error: &dyn Display) -> Response {
+    static TOO_MANY: KnownError =
+        KnownError::fail("", "too-many-connections", "the client has sent nothing");
+    let said = error.to_string();
+    if is_lack_of_connections(&said) {
+        Response::error(TOO_MANY.with_text(&said))
+    } else {
+        Response::Refused
+    }
+}
+
+/// An error with the words of the store if these refuse a request for lack of room, so that the load stops and quotes them.
 pub(crate) fn quoting_lack_of_room(error: &'static KnownError, said: &str) -> StoreError {
-    if is_lack_of_room(said) { error.with_text(said) } else { error.into() }
+    if is_lack_of_room(said) || is_lack_of_connections(said) {
+        error.with_text(said)
+    } else {
+        error.into()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lack_of_connections_is_told_from_other_refusals() {
+        for refusal in [
+            "ERR max number of clients reached",
+            "53300 tut mir leid, schon zu viele Verbindungen",
+            "Zu viele Verbindungen (error 1040)",
+            "User 'app' has exceeded the 'max_user_connections' resource (current value: 3) (error 1226)",
+        ] {
+            assert_eq!(not_connected(&refusal).error_text(), Some(refusal));
+        }
+        for other in ["Connection refused (os error 111)", "429 too many requests"] {
+            assert_eq!(not_connected(&other), Response::Refused);
+        }
+    }
 
     #[test]
     fn a_full_store_is_told_from_a_busy_one() {

@@ -7,10 +7,13 @@ use std::path::PathBuf;
 use quorate_harness::support::escape::shell_word;
 
 use super::PublishedPorts;
+use crate::driver::FreeConnections;
 
 /// The surroundings of a cluster that already runs. A cluster that Quorate starts has none.
 #[derive(Debug, Clone, Default)]
 pub struct Site {
+    /// How many connections were free when the cluster was discovered for a test; `None` if no node has told that.
+    pub free_connections: Option<FreeConnections>,
     pub location: Option<Location>,
     /// The image from which faults are injected at the location.
     pub helper_image: Option<String>,

@@ -8,6 +8,8 @@
 pub mod capabilities;
 mod client;
 mod commands;
+mod connections;
+mod environment;
 pub(crate) mod hadoop;
 pub mod internals;
 pub(crate) mod modes;
@@ -44,6 +46,8 @@ use crate::cluster::spec::ClusterSpec;
 use crate::install::release::Build;
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
+pub use connections::FreeConnections;
+pub(crate) use environment::Variable;
 pub use facts::{IsolationMode, Mode, Program, Setting, SystemInfo};
 pub use load::{KeyReplicas, Shards, UnderLoad, VALUE_SIZE_MAX};
 pub use real::RealCluster;

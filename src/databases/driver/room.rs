@@ -1,4 +1,4 @@
-//! The room of a store that already runs, and how much of it a load takes. Separate keys still share memory, disks and quotas.
+//! The room of a store that already runs, and how much of it a load takes. Separate keys still share memory, disks, quotas and connections.
 
 use std::io;
 use std::pin::Pin;
@@ -19,6 +19,8 @@ pub struct Volume {
     pub is_appended: bool,
     /// The connections of clients to one node.
     pub connections: u64,
+    /// The clients of all nodes together.
+    pub clients: u64,
     /// How often the test data is written and removed, as in the runs of a campaign.
     pub repetitions: u64,
 }
@@ -46,6 +48,31 @@ pub struct Room {
     pub evicted_keys: u64,
     /// The name of an alarm with which it refuses all writes for lack of room.
     pub alarm: Option<&'static str>,
+    /// `None` if the node does not tell how many connections it accepts.
+    pub connections: Option<Connections>,
+}
+
+/// The most connections that a node accepts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Connections {
+    /// The name of the setting.
+    pub name: &'static str,
+    pub limit: u64,
+    /// How many more it would accept if the connection that has asked were closed.
+    pub free: u64,
+}
+
+impl Connections {
+    /// `used` includes the connection that has asked. Returns `None` for a limit of 0 or less, which means no limit.
+    pub(crate) fn new(name: &'static str, limit: i64, used: i64) -> Option<Self> {
+        let free = (limit - used + 1).clamp(0, limit.max(0));
+        (limit > 0).then_some(Self { name, limit: limit as u64, free: free as u64 })
+    }
+
+    /// Of several limits of one node, the limit that is reached first.
+    pub(crate) fn tightest(limits: impl IntoIterator<Item = Option<Self>>) -> Option<Self> {
+        limits.into_iter().flatten().min_by_key(|limit| limit.free)
+    }
 }
 
 /// The most that a node stores.
@@ -78,5 +105,7 @@ pub trait Gauge: Send {
     }
 
     /// What the operator must do if the node is full, as sentences.
-    fn remedy(&self) -> &'static str;
+    fn remedy(&self) -> &'static str {
+        "Make room."
+    }
 }

@@ -7,6 +7,7 @@ use quorate_harness::client::{Client, Request, Response};
 use quorate_harness::protocol::NodeId;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
+use crate::cluster::full::not_connected;
 use crate::driver::{AnyClient, Cluster};
 
 /// A connection to a node that carries out one operation after another.
@@ -54,7 +55,7 @@ impl<S: Session> Client for SessionClient<S> {
             Some((node, session)) if node == request.node => session,
             _ => match S::open(&self.cluster, request.node).await {
                 Ok(session) => session,
-                Err(_) => return Response::Refused,
+                Err(error) => return not_connected(&error),
             },
         };
         let (_, session) = self.open.insert((request.node, session));

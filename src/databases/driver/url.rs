@@ -10,8 +10,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use quorate_harness::protocol::NODE_COUNT_MAX;
 use quorate_harness::support::wording::list;
 
-use super::{Address, Driver, PASSWORD};
-use crate::cluster::endpoint::{Login, TlsFiles};
+use super::{Address, Driver, PASSWORD, Variable};
+use crate::cluster::endpoint::{HostCheck, Login, TlsFiles};
 use crate::cluster::secrets::{Secrets, from_environment, whole_variable};
 use crate::cluster::view::host_and_port;
 
@@ -29,10 +29,16 @@ pub struct Dialect {
     /// The environment variables of its usual clients, each with what it supplies if the URL does not: `user`,
     /// `password`, `path`, an option, or a flag that asks for TLS: `tls` if it is true, `plaintext` if it is false.
     pub variables: &'static [(&'static str, &'static str)],
+    /// The variables that pick a server or tighten TLS, and that no part of a URL stands for.
+    pub(crate) environment: &'static [(&'static str, Variable)],
     /// Whether a user without a password is a token, which must stay secret.
     pub has_tokens: bool,
     /// The file in the home directory whose authorities its usual client trusts, unless the URL names others.
     pub usual_authorities: Option<&'static str>,
+    /// The variable that names such a file. It does not turn TLS on.
+    pub(crate) authorities_variable: Option<&'static str>,
+    /// The file in the home directory with the certificates that its usual client takes for revoked.
+    pub(crate) usual_revocations: Option<&'static str>,
 }
 
 /// An option in the query of a URL.
@@ -56,6 +62,9 @@ impl Dialect {
         variables: &[],
         has_tokens: false,
         usual_authorities: None,
+        authorities_variable: None,
+        usual_revocations: None,
+        environment: &[],
     };
 }
 
@@ -74,6 +83,8 @@ impl UrlOption {
 
 /// The option that says whether the members that the URL lacks are tested, too.
 pub const MEMBERS: &str = "members";
+/// The option with the address of a proxy or a pooler, which clients use in place of their nodes.
+pub(crate) const VIA: &str = "via";
 /// The option that says whether certificates must have the names of their hosts.
 pub const HOSTNAME: &str = "tls_hostname";
 
@@ -365,6 +376,8 @@ impl Url {
             Some(TlsMode::Required) => true,
         };
         let usual = || Some(env::home_dir()?.join(self.dialect.usual_authorities?));
+        let of_variable = self.dialect.authorities_variable.and_then(env::var_os);
+        let ca = ca.or(of_variable.map(PathBuf::from));
         let ca = ca.or_else(|| usual().filter(|file| file.exists()));
         let bundle = || {
             let found = BUNDLES.into_iter().find(|path| Path::new(path).exists());
@@ -390,15 +403,18 @@ impl Url {
         self.tls_mode() == Some(TlsMode::Off)
     }
 
-    /// Whether the certificate of a node must have the name of its host.
-    pub fn checks_hostname(&self, files: &TlsFiles) -> bool {
+    /// Which certificates of a node must have the name of its host.
+    pub fn host_check(&self, files: &TlsFiles) -> HostCheck {
         match self.option(&[HOSTNAME, "tlsAllowInvalidHostnames", "sslmode", "ssl-mode"]) {
-            Some("skip" | "true") => false,
+            Some("skip" | "true") => HostCheck::Never,
+            Some("check" | "false" | "verify-full" | "VERIFY_IDENTITY") => HostCheck::Always,
             // Anybody gets a certificate from a public authority, so the vendors' clients do not trust those in this mode.
-            Some("verify-ca" | "VERIFY_CA") => {
-                BUNDLES.iter().any(|path| files.ca == Path::new(path))
+            Some("verify-ca" | "VERIFY_CA")
+                if BUNDLES.iter().all(|path| files.ca != Path::new(path)) =>
+            {
+                HostCheck::Never
             }
-            _ => true,
+            _ => HostCheck::UnlessTrusted,
         }
     }
 }

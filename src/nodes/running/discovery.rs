@@ -18,6 +18,7 @@ use quorate_harness::world::LiveError;
 
 use super::super::background::Background;
 use super::CHANGE;
+use super::fit::free_connections;
 use super::reach::{START_MAX, member, requests};
 
 /// The time limit for a node to describe its cluster, which may have thousands of topics.
@@ -75,7 +76,7 @@ pub fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveE
         )));
     }
     existing.spec().secrets.require().map_err(crate::world::no_login)?;
-    let existing = &mut existing.clone();
+    let existing = &mut existing.with_environment().map_err(refused)?;
     existing.real.spec_mut().is_read_only = members == Members::Answering;
     let mut search = Search { existing, data, requests: requests()?, asked: Vec::new() };
     search.ask_listed()?;
@@ -83,7 +84,11 @@ pub fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveE
     search.follow()?;
     search.check_connected()?;
     let failover = search.failover()?;
-    search.conclude(members, failover)
+    let mut discovered = search.conclude(members, failover)?;
+    if members == Members::Usual {
+        discovered.real.spec_mut().site.free_connections = free_connections(&discovered)?;
+    }
+    Ok(discovered)
 }
 
 fn refused(problem: String) -> LiveError {

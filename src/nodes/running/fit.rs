@@ -3,12 +3,13 @@
 use std::sync::mpsc::Receiver;
 
 use quorate_databases::driver::room::{Gauge, Limit, Room, Volume};
-use quorate_databases::driver::{Cluster, Existing};
+use quorate_databases::driver::{Cluster, Existing, FreeConnections};
 use quorate_harness::support::warnings::warn;
+use quorate_harness::support::wording::counted;
 use quorate_harness::world::LiveError;
 use quorate_platform::memory::show_bytes;
 
-use super::reach::{connect, occupied};
+use super::reach::{cluster_of, connect, occupied, requests};
 use super::removal::exists_at_any;
 use super::{CHANGE, MAX_WAIT, test_data};
 use crate::background::Background;
@@ -41,7 +42,66 @@ pub struct Fit {
     may_evict_unseen: bool,
     /// Why a node that hides its limit would not reserve the room for the load, in its words.
     unreserved: Option<String>,
+    connections: ConnectionFit,
     pub(super) allows_full: bool,
+}
+
+/// The connections of a load, and those that are free.
+#[derive(Default)]
+struct ConnectionFit {
+    clients: u64,
+    /// The most connections to one node.
+    at_node: u64,
+    /// `None` if no node tells them.
+    free: Option<FreeConnections>,
+    /// How many clients may have these.
+    most_clients: u64,
+}
+
+impl ConnectionFit {
+    fn new(existing: &Existing, clients: u64, free_now: Option<FreeConnections>) -> Self {
+        // The default number of clients follows from the figure of the discovery. Applications connect and disconnect all
+        // the time, so that figure stands as long as three quarters of its connections are still free.
+        let free = match (&existing.spec().site.free_connections, free_now) {
+            (Some(then), Some(now))
+                if (3 * then.connections.free..4 * then.connections.free)
+                    .contains(&(4 * now.connections.free)) =>
+            {
+                Some(then.clone())
+            }
+            (then, None) => then.clone(),
+            (_, now) => now,
+        };
+        let most_clients = free.as_ref().map_or(u64::MAX, |free| free.most_clients(existing));
+        Self { clients, at_node: existing.connections_at_node(clients), free, most_clients }
+    }
+
+    fn refusal(&self) -> Option<String> {
+        let free = self.free.as_ref().filter(|_| self.clients > self.most_clients)?;
+        let fewer = match self.most_clients {
+            0 => "Free some connections, raise that limit".to_owned(),
+            most => format!("Use at most {}, free some connections", counted(most, "client")),
+        };
+        Some(format!(
+            "the load needs {} connections to a node, and may take half of the free ones: {free}. {fewer}, or take the \
+             risk with {OPTION}",
+            self.at_node
+        ))
+    }
+
+    fn in_words(&self) -> String {
+        let free = match &self.free {
+            Some(free) => free.to_string(),
+            None => "how many are free is unknown".to_owned(),
+        };
+        format!("at most {} to each node; {free}", self.at_node)
+    }
+}
+
+/// Asks the nodes how many more connections they accept.
+pub(super) fn free_connections(existing: &Existing) -> Result<Option<FreeConnections>, LiveError> {
+    let cluster = cluster_of(existing)?;
+    Ok(Fit::read(existing, (&cluster, &requests()?), &Volume::default()).connections.free)
 }
 
 impl Fit {
@@ -57,6 +117,7 @@ impl Fit {
             why_unknown: "this database does not tell it".to_owned(),
             may_evict_unseen: false,
             unreserved: None,
+            connections: ConnectionFit::default(),
             allows_full: existing.spec().allows_full,
         };
         let ask = |node| {
@@ -86,6 +147,9 @@ impl Fit {
         if fit.may_evict_unseen {
             fit.why_unknown += ". A full node may evict any key";
         }
+        let told = fit.measured.iter().map(|told| (told.node.clone(), told.room.connections));
+        fit.connections =
+            ConnectionFit::new(existing, volume.clients, FreeConnections::fewest(told));
         fit
     }
 
@@ -149,6 +213,11 @@ impl Fit {
                 return Some(format!("{node} has the alarm {alarm}, and refuses writes. {remedy}"));
             }
         }
+        if !self.allows_full
+            && let Some(refusal) = self.connections.refusal()
+        {
+            return Some(refusal);
+        }
         let size = show_size(self.bytes);
         if let Some(said) = &self.unreserved {
             return Some(format!(
@@ -186,11 +255,15 @@ impl Fit {
             Some((Measured { node, .. }, limit)) => free_room(node, limit),
             None => format!("unknown: {}", self.why_unknown),
         };
-        let mut entries =
-            vec![("data size", format!("about {}", show_size(self.bytes))), ("free room", room)];
+        let mut entries = vec![
+            ("data size", format!("about {}", show_size(self.bytes))),
+            ("free room", room),
+            ("connections", self.connections.in_words()),
+        ];
         if self.allows_full {
-            let risk =
-                format!("With {OPTION}, the load may fill the store, which can lose other data.");
+            let risk = format!(
+                "With {OPTION}, the load may fill the store, which can lose other data, and take its last connections."
+            );
             entries.push(("risk", risk));
         }
         entries

@@ -3,9 +3,9 @@
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use quorate_databases::cluster::full::is_lack_of_room;
+use quorate_databases::cluster::full::{is_lack_of_connections, is_lack_of_room};
 use quorate_databases::driver::room::Room;
-use quorate_databases::driver::{AnyClient, Cluster};
+use quorate_databases::driver::{AnyClient, Cluster, FreeConnections};
 use quorate_harness::client::{Client, Request, Response};
 use quorate_harness::support::warnings::warn;
 use quorate_harness::support::wording::counted;
@@ -24,6 +24,8 @@ const PAUSE_FACTOR: u32 = 10;
 /// A load stops while this part (1/n) of the first free room is left, since an eviction or an alarm is harm already.
 const RESERVE: u64 = 4;
 
+const MORE_CONNECTIONS: &str = "Use fewer clients, free some connections, or raise the limit";
+
 /// Why the load must stop, once it must.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Halt(Arc<OnceLock<String>>);
@@ -38,7 +40,7 @@ impl Halt {
     }
 }
 
-/// A client that stops the load at the first refusal for lack of room. No reading sees every limit, or sees it in time.
+/// A client that stops the load at the first refusal for lack of room or connections. No reading sees every limit, or sees it in time.
 pub(crate) struct HaltingClient {
     pub(crate) inner: AnyClient,
     pub(crate) cluster: Arc<Cluster>,
@@ -52,12 +54,19 @@ impl Client for HaltingClient {
             return std::future::pending().await;
         }
         let response = self.inner.invoke(request).await;
-        if let Some(said) = response.error_text().filter(|said| is_lack_of_room(said)) {
+        if let Some(said) = response.error_text() {
             let node = &self.cluster.node(request.node).name;
-            let _ = self.halt.0.set(format!(
-                "{node} has refused a write for lack of room: \"{said}\". The writes of your applications may have been \
-                 refused too. Make room, or use a smaller load"
-            ));
+            if is_lack_of_room(said) {
+                let _ = self.halt.0.set(format!(
+                    "{node} has refused a write for lack of room: \"{said}\". The writes of your applications may have \
+                     been refused too. Make room, or use a smaller load"
+                ));
+            } else if is_lack_of_connections(said) {
+                let _ = self.halt.0.set(format!(
+                    "{node} has no free connection: \"{said}\". Your applications may have been refused too. \
+                     {MORE_CONNECTIONS}"
+                ));
+            }
         }
         response
     }
@@ -87,7 +96,8 @@ impl std::fmt::Debug for Guard {
 struct Watched {
     /// With the last reading.
     measured: Measured,
-    first_free: u64,
+    /// The reading before the load.
+    first: Room,
     allows_full: bool,
     halt: Halt,
 }
@@ -97,11 +107,12 @@ impl Guard {
     pub(super) fn start(fit: Fit, requests: &Background) -> Self {
         let mut guard = Self::default();
         for measured in fit.measured {
-            let Some(first_free) = measured.room.limit.as_ref().map(|limit| limit.free) else {
+            let first = measured.room.clone();
+            if first.limit.is_none() && first.connections.is_none() {
                 continue;
-            };
+            }
             let (allows_full, halt) = (fit.allows_full, guard.halt.clone());
-            let node = Arc::new(Mutex::new(Watched { measured, first_free, allows_full, halt }));
+            let node = Arc::new(Mutex::new(Watched { measured, first, allows_full, halt }));
             guard.nodes.push(Arc::clone(&node));
             requests.spawn(async move {
                 let mut pause = PAUSE;
@@ -135,8 +146,20 @@ impl Watched {
         let Ok(Ok(room)) = timeout(MAX_WAIT, self.measured.gauge.read()).await else { return };
         if let Some(problem) = self.problem(&room) {
             let _ = self.halt.0.set(format!("{problem}. {}", self.measured.gauge.remedy()));
+        } else if let Some(problem) = self.lack_of_connections(&room) {
+            let _ = self.halt.0.set(format!("{problem}. {MORE_CONNECTIONS}"));
         }
         self.measured.room = room;
+    }
+
+    /// Connections also run out if a node keeps those of clients that have timed out, or if an application opens more.
+    fn lack_of_connections(&self, room: &Room) -> Option<String> {
+        let (before, connections) = self.first.connections.zip(room.connections)?;
+        if self.allows_full || connections.free * RESERVE >= before.free {
+            return None;
+        }
+        let now = FreeConnections { node: self.measured.node.clone(), connections };
+        Some(format!("the connections run out: {now}, and had {} before the load", before.free))
     }
 
     /// Why the load must stop after this reading.
@@ -160,11 +183,12 @@ impl Watched {
             let keys = counted(evicted, "key");
             return Some(format!("{node} has evicted {keys}, which may be your application's"));
         }
-        let limit = room.limit.as_ref().filter(|limit| limit.free < self.first_free / RESERVE)?;
+        let first_free = self.first.limit.as_ref()?.free;
+        let limit = room.limit.as_ref().filter(|limit| limit.free < first_free / RESERVE)?;
         Some(format!(
             "the room runs out: {}, and had {} before the load",
             free_room(node, limit),
-            show_size(self.first_free)
+            show_size(first_free)
         ))
     }
 }

@@ -43,6 +43,7 @@ pub fn measure(
         value_size: 0,
         is_appended: object != Object::Register,
         connections: 1,
+        clients: 1,
         repetitions: 1,
     };
     let nodes = ExistingNodes::start(existing, place, LiveSettings::USUAL, &volume)?;

@@ -101,7 +101,7 @@ pub(super) fn member(existing: &Existing, address: &Address) -> Result<Member, L
     let url = existing.parsed();
     let login = existing.login.clone();
     let access = match &existing.tls {
-        Some(files) => Access::with_tls(login, Some(files), host, url.checks_hostname(files)),
+        Some(files) => Access::with_tls(login, Some(files), host, url.host_check(files)),
         None if url.is_tls_off() => Access::new(login, None, host),
         None => Ok(Access::with_tls_if_offered(login, host)),
     };
@@ -124,16 +124,21 @@ pub(super) fn member(existing: &Existing, address: &Address) -> Result<Member, L
     })
 }
 
-/// Resolves the names of all nodes, and connects to each once.
-pub(super) fn connect(existing: &Existing) -> Result<(Arc<Cluster>, Background), LiveError> {
-    let port = test_data(&existing.real).port();
+/// Resolves the names of all nodes.
+pub(super) fn cluster_of(existing: &Existing) -> Result<Arc<Cluster>, LiveError> {
     let nodes = existing
         .nodes
         .iter()
         .map(|address| member(existing, address))
         .collect::<Result<_, LiveError>>()?;
     let statements = existing.statements.clone();
-    let cluster = Arc::new(Cluster { modes: existing.real.modes, nodes, statements });
+    Ok(Arc::new(Cluster { modes: existing.real.modes, nodes, statements }))
+}
+
+/// Resolves the names of all nodes, and connects to each once.
+pub(super) fn connect(existing: &Existing) -> Result<(Arc<Cluster>, Background), LiveError> {
+    let port = test_data(&existing.real).port();
+    let cluster = cluster_of(existing)?;
     let (requests, begun) = (requests()?, Instant::now());
     for node in &cluster.nodes {
         let address = node.at(port);

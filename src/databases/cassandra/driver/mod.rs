@@ -28,6 +28,7 @@ use self::session::Session;
 use crate::cassandra::upkeep::{HINT_WINDOW, milliseconds};
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, Stored, View};
+use crate::driver::Variable;
 use crate::driver::capabilities::{Facts, Guarantees, Health, Lifecycle, NewClient};
 use crate::driver::facts::{Program, Scope, SystemInfo};
 use crate::driver::session::SessionClient;
@@ -240,7 +241,14 @@ impl TestData for Cassandra {
     }
 
     fn dialect(&self) -> &'static Dialect {
-        &const { Dialect { schemes: &["scylla", "scylladb"], ..Dialect::PLAIN } }
+        &const {
+            Dialect {
+                schemes: &["scylla", "scylladb"],
+                environment: &[("CQLSH_PORT", Variable::Port)],
+                authorities_variable: Some("SSL_CERTFILE"),
+                ..Dialect::PLAIN
+            }
+        }
     }
 
     fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {

@@ -9,19 +9,25 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::danger::{
     HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
 };
-use tokio_rustls::rustls::client::verify_server_cert_signed_by_trust_anchor;
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use tokio_rustls::rustls::crypto::{
-    WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
+    CryptoProvider, WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
 };
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject as _};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::{
-    CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore,
-    SignatureScheme, WantsVerifier,
+    CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, InconsistentKeys,
+    RootCertStore, SignatureScheme, WantsVerifier,
 };
 
-use super::{Duplex, Stream, TlsFiles};
+use super::trusted::TrustedCertificate;
+use super::{Duplex, HostCheck, Stream, TlsFiles};
+
+/// Makes a certificate that every client accepts. An extension makes it version 3.
+const ISSUE_CERTIFICATE: &str = "echo subjectAltName=DNS:localhost,IP:127.0.0.1 > names.txt && openssl x509 -req -in \
+                                 server.csr -CA ca.pem -CAkey ca.key -days 365 -extfile names.txt -out server.pem";
 
 /// How to connect to one server with TLS.
 #[derive(Clone)]
@@ -38,27 +44,20 @@ impl fmt::Debug for Tls {
 }
 
 impl Tls {
-    pub(super) fn new(files: &TlsFiles, host: &str, checks_hostname: bool) -> io::Result<Self> {
+    pub(super) fn new(files: &TlsFiles, host: &str, host_check: HostCheck) -> io::Result<Self> {
+        let trusted = certificates(&files.ca)?;
         let mut roots = RootCertStore::empty();
-        for certificate in certificates(&files.ca)? {
-            roots.add(certificate).map_err(|error| in_file(&files.ca, &error))?;
+        for certificate in &trusted {
+            roots.add(certificate.clone()).map_err(|error| in_file(&files.ca, &error))?;
         }
         let (config, algorithms) = builder().map_err(io::Error::other)?;
-        let config = if checks_hostname {
-            config.with_root_certificates(roots)
-        } else {
-            config
-                .dangerous()
-                .with_custom_certificate_verifier(Arc::new(AnyHost { roots, algorithms }))
-        };
+        let verifier = Verifier { trusted, roots, host_check, algorithms };
+        let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let config = match &files.identity {
             None => config.with_no_client_auth(),
             Some((certificate, key)) => {
-                let own = certificates(certificate)?;
-                let key_of = PrivateKeyDer::from_pem_file(key);
-                let key_of = key_of.map_err(|error| in_file(key, &error))?;
-                let config = config.with_client_auth_cert(own, key_of);
-                config.map_err(|error| in_file(certificate, &error))?
+                let identity = identity(certificate, key, config.crypto_provider())?;
+                config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity)))
             }
         };
         let host = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
@@ -92,6 +91,20 @@ fn builder()
     Ok((config, algorithms))
 }
 
+/// The certificate of the client with its key. Only the server has to read that certificate, so it may have any version.
+fn identity(certificate: &Path, key: &Path, provider: &CryptoProvider) -> io::Result<CertifiedKey> {
+    let private = PrivateKeyDer::from_pem_file(key).map_err(|error| in_file(key, &error))?;
+    let private =
+        provider.key_provider.load_private_key(private).map_err(|error| in_file(key, &error))?;
+    let identity = CertifiedKey::new(certificates(certificate)?, private);
+    match identity.keys_match() {
+        Err(error @ Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
+            Err(in_file(certificate, &error))
+        }
+        _ => Ok(identity),
+    }
+}
+
 /// Adds to the error of a handshake what the user can do about it.
 fn with_remedy(error: io::Error) -> io::Error {
     let remedy = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
@@ -101,36 +114,67 @@ fn with_remedy(error: io::Error) -> io::Error {
         Some(Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         )) => "expected --tls-ca with the authority that has issued it",
+        Some(Error::InvalidCertificate(CertificateError::Other(other))) => {
+            let what = match other.0.downcast_ref() {
+                Some(webpki::Error::CaUsedAsEndEntity) => "is that of an authority",
+                Some(webpki::Error::UnsupportedCertVersion) => "has X.509 version 1",
+                _ => return error,
+            };
+            let problem = format!(
+                "TLS: the certificate of the server {what}, and is not in --tls-ca. Add that very certificate to \
+                 --tls-ca, or issue a new one with the server's own names, as in `{ISSUE_CERTIFICATE}`"
+            );
+            return io::Error::new(error.kind(), problem);
+        }
         Some(Error::InvalidMessage(_)) => "expected a port with TLS",
         _ => return error,
     };
     io::Error::new(error.kind(), format!("TLS: {error}; {remedy}"))
 }
 
-/// Accepts the certificates of the trusted authorities, whichever host they name.
+/// Accepts the trusted certificates themselves, and the certificates that they have issued.
 #[derive(Debug)]
-struct AnyHost {
+struct Verifier {
+    trusted: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
+    host_check: HostCheck,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl ServerCertVerifier for AnyHost {
+impl Verifier {
+    fn is_trusted(&self, certificate: &CertificateDer<'_>) -> bool {
+        self.trusted.iter().any(|trusted| **trusted == **certificate)
+    }
+}
+
+impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
-        own: &CertificateDer<'_>,
+        certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        _name: &ServerName<'_>,
+        host: &ServerName<'_>,
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let own = ParsedCertificate::try_from(own)?;
+        if self.is_trusted(certificate) {
+            let trusted = TrustedCertificate::parse(certificate)?;
+            trusted.verify_time(now)?;
+            if self.host_check == HostCheck::Always {
+                trusted.verify_name(host)?;
+            }
+            return Ok(ServerCertVerified::assertion());
+        }
+        let issued = ParsedCertificate::try_from(certificate)?;
         verify_server_cert_signed_by_trust_anchor(
-            &own,
+            &issued,
             &self.roots,
             intermediates,
             now,
             self.algorithms.all,
         )?;
+        if self.host_check != HostCheck::Never {
+            verify_server_name(&issued, host)?;
+        }
         Ok(ServerCertVerified::assertion())
     }
 
@@ -140,6 +184,10 @@ impl ServerCertVerifier for AnyHost {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
+        if self.is_trusted(certificate) {
+            let trusted = TrustedCertificate::parse(certificate)?;
+            return trusted.verify_signature(message, signed, &self.algorithms);
+        }
         verify_tls12_signature(message, certificate, signed, &self.algorithms)
     }
 
@@ -149,6 +197,10 @@ impl ServerCertVerifier for AnyHost {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
+        if self.is_trusted(certificate) {
+            let trusted = TrustedCertificate::parse(certificate)?;
+            return trusted.verify_signature(message, signed, &self.algorithms);
+        }
         verify_tls13_signature(message, certificate, signed, &self.algorithms)
     }
 

@@ -22,6 +22,7 @@ use crate::cluster::full::quoting_lack_of_room;
 use crate::cluster::http::{Answer, Http, NoAnswer};
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{View, host_and_port};
+use crate::driver::Variable;
 use crate::driver::capabilities::{Facts, Guarantees, Health, Lifecycle, NewClient};
 use crate::driver::facts::{Mode, Program, SystemInfo};
 use crate::driver::padding::padded;
@@ -250,6 +251,13 @@ impl TestData for Consul {
                     ("CONSUL_CACERT", "sslrootcert"),
                     ("CONSUL_CLIENT_CERT", "sslcert"),
                     ("CONSUL_CLIENT_KEY", "sslkey"),
+                ],
+                environment: &[
+                    ("CONSUL_HTTP_ADDR", Variable::Servers),
+                    ("CONSUL_NAMESPACE", Variable::PicksServer(&["default"])),
+                    ("CONSUL_PARTITION", Variable::PicksServer(&["default"])),
+                    ("CONSUL_CAPATH", Variable::TightensTls(&[])),
+                    ("CONSUL_TLS_SERVER_NAME", Variable::TightensTls(&[])),
                 ],
                 has_tokens: true,
                 ..Dialect::PLAIN

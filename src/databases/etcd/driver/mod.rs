@@ -25,6 +25,7 @@ use crate::cluster::endpoint::{Endpoint, Login};
 use crate::cluster::http::{Answer, Http, NoAnswer};
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::View;
+use crate::driver::Variable;
 use crate::driver::capabilities::{
     Admission, Done, Facts, Guarantees, Health, Lifecycle, Members, NewClient,
 };
@@ -227,6 +228,10 @@ impl TestData for Etcd {
                     ("ETCDCTL_CACERT", "sslrootcert"),
                     ("ETCDCTL_CERT", "sslcert"),
                     ("ETCDCTL_KEY", "sslkey"),
+                ],
+                environment: &[
+                    ("ETCDCTL_ENDPOINTS", Variable::Servers),
+                    ("ETCDCTL_DISCOVERY_SRV", Variable::PicksServer(&[])),
                 ],
                 ..Dialect::PLAIN
             }

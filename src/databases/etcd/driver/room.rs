@@ -88,7 +88,7 @@ impl Gauge for Space {
             let alarm = alarms.contains(NO_SPACE).then_some(NO_SPACE);
             let first_file = *self.first_file.get_or_insert(sizes.file);
             let limit = sizes.limit(self.fits_free_pages, first_file);
-            Ok(Room { limit, evicted_keys: 0, alarm })
+            Ok(Room { limit, alarm, ..Room::default() })
         })
     }
 

@@ -1,4 +1,4 @@
-//! The disk of a member, from `dbStats`.
+//! The disk of a member, from `dbStats`, and its connections, from `serverStatus`.
 
 use std::io;
 
@@ -6,7 +6,7 @@ use bson::doc;
 
 use super::wire::{Connection, number};
 use crate::cluster::endpoint::Endpoint;
-use crate::driver::room::{Gauge, Limit, Reading, Room};
+use crate::driver::room::{Connections, Gauge, Limit, Reading, Room};
 
 pub(super) fn gauge(server: Endpoint, database: String) -> Box<dyn Gauge> {
     Box::new(Disk { server, database, connection: None })
@@ -36,6 +36,7 @@ impl Gauge for Disk {
                     break;
                 }
             }
+            let connections = connections(&mut connection).await?;
             self.connection = Some(connection);
             let (total, used) = sizes.ok_or_else(|| io::Error::other("`dbStats` has no disk"))?;
             let limit = Limit {
@@ -44,11 +45,22 @@ impl Gauge for Disk {
                 free: (total - used).max(0) as u64,
                 when_full: "can stop".to_owned(),
             };
-            Ok(Room { limit: Some(limit), ..Room::default() })
+            Ok(Room { limit: Some(limit), connections, ..Room::default() })
         })
     }
 
     fn remedy(&self) -> &'static str {
         "Free space on its disk."
     }
+}
+
+/// `None` if the user lacks the right `serverStatus`.
+async fn connections(connection: &mut Connection) -> io::Result<Option<Connections>> {
+    let request = doc! { "serverStatus": 1, "metrics": 0, "locks": 0, "wiredTiger": 0 };
+    let Ok(status) = connection.ask("admin", request).await? else { return Ok(None) };
+    let Ok(counts) = status.get_document("connections") else { return Ok(None) };
+    let Some((used, available)) = number(counts, "current").zip(number(counts, "available")) else {
+        return Ok(None);
+    };
+    Ok(Connections::new("maxIncomingConnections", used + available, used))
 }

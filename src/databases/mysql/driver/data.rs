@@ -10,6 +10,8 @@ use super::connection::Connection;
 use super::server::{self, Kind};
 use super::{PRIMARY, Session, discovery, session};
 use crate::cluster::view::{Discovered, View};
+use crate::driver::Variable;
+use crate::driver::room::Gauge;
 use crate::driver::session::Session as _;
 use crate::driver::{Cluster, Dialect, Driver, MARK, Pending, Removed, TestData};
 
@@ -163,6 +165,16 @@ impl TestData for Registers {
                 schemes: &["mysql", "mariadb"],
                 path: Some("database"),
                 variables: &[("MYSQL_PWD", "password")],
+                // The last four select files of options, which may name a port or ask for TLS.
+                environment: &[
+                    ("MYSQL_TCP_PORT", Variable::Port),
+                    ("MYSQL_UNIX_PORT", Variable::Socket),
+                    ("MARIADB_UNIX_PORT", Variable::Socket),
+                    ("MYSQL_GROUP_SUFFIX", Variable::PicksServer(&[])),
+                    ("MARIADB_GROUP_SUFFIX", Variable::PicksServer(&[])),
+                    ("MYSQL_HOME", Variable::OptionFolder("my.cnf")),
+                    ("MARIADB_HOME", Variable::OptionFolder("my.cnf")),
+                ],
                 ..Dialect::PLAIN
             }
         }
@@ -178,6 +190,10 @@ impl TestData for Registers {
 
     fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
         discovery::conclude(discovered)
+    }
+
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(super::room::gauge(cluster.node(node).endpoint(PORT)))
     }
 
     fn home(&self) -> &'static str {

@@ -4,6 +4,7 @@ mod connection;
 mod data;
 mod discovery;
 mod login;
+mod room;
 pub(crate) mod row;
 mod server;
 mod session;

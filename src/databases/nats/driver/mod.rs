@@ -27,6 +27,7 @@ use self::connection::Connection;
 use crate::cluster::http::Http;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
+use crate::driver::Variable;
 use crate::driver::capabilities::{
     Facts, Guarantees, Health, Lifecycle, MissingReadMode, NewClient,
 };
@@ -158,6 +159,11 @@ const DIALECT: Dialect = Dialect {
         ("NATS_CA", "sslrootcert"),
         ("NATS_CERT", "sslcert"),
         ("NATS_KEY", "sslkey"),
+    ],
+    environment: &[
+        ("NATS_URL", Variable::Servers),
+        ("NATS_CONTEXT", Variable::PicksServer(&[])),
+        ("NATS_SOCKS_PROXY", Variable::PicksServer(&[])),
     ],
     has_tokens: true,
     ..Dialect::PLAIN

@@ -12,7 +12,7 @@ use super::{bucket, discovery};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::full::is_lack_of_room;
 use crate::driver::MARK;
-use crate::driver::room::{Gauge, Limit, Reading, Room};
+use crate::driver::room::{Connections, Gauge, Limit, Reading, Room};
 
 pub(super) fn gauge(server: Endpoint, replicas: usize) -> Box<dyn Gauge> {
     Box::new(Storage { server, replicas: replicas as u64, connection: None })
@@ -29,6 +29,17 @@ async fn account(connection: &mut Connection) -> io::Result<Json> {
     connection.ask("$JS.API.INFO", "", "").await?.success()
 }
 
+/// Only the monitoring port tells them. `status` is null unless that port belongs to this server.
+async fn connections(server: &Endpoint, status: &Json) -> Option<Connections> {
+    if status.is_null() {
+        return None;
+    }
+    let port: u16 = server.access.option(discovery::HTTP_PORT)?.parse().ok()?;
+    let general = super::monitor((server.address.ip(), port).into(), "/varz").await.ok()?;
+    let limit = general["max_connections"].as_i64()?;
+    Connections::new("max_connections", limit, general["connections"].as_i64()?)
+}
+
 impl Gauge for Storage {
     fn read(&mut self) -> Reading<'_> {
         Box::pin(async move {
@@ -41,7 +52,8 @@ impl Gauge for Storage {
             self.connection = Some(connection);
             let limits = [of_account(&account, self.replicas), of_server(&status)];
             let limit = limits.into_iter().flatten().min_by_key(|limit| limit.free);
-            Ok(Room { limit, ..Room::default() })
+            let connections = connections(&self.server, &status).await;
+            Ok(Room { limit, connections, ..Room::default() })
         })
     }
 

@@ -14,7 +14,7 @@ use tokio_postgres::error::Severity;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Error, SimpleQueryMessage, Statement};
 
-use super::session::{Session, VIA, column, text};
+use super::session::{Session, column, text};
 use super::{AT_STANDBY, FACTS, IS_STANDBY, NOT_AS_EXPECTED, PORT, PRIMARY, own};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
@@ -23,6 +23,7 @@ use crate::driver::Cluster;
 use crate::driver::padding::payload;
 use crate::driver::session::{self, Broken};
 use crate::driver::sql::{Transactional, call, transact};
+use crate::driver::url::VIA;
 
 /// A statement with the types of its parameters. These and the casts fit any table of the user with integers.
 type Query = (&'static str, &'static [Type]);

@@ -12,9 +12,10 @@ use tokio_postgres::{Error, SimpleQueryRow};
 
 use super::members::{ELECTORS, UNMONITORED};
 use super::patroni::{self, Patroni};
-use super::session::{Session, VIA, column, text};
+use super::session::{Session, column, text};
 use super::{COMMIT, FACTS, FAILOVER, FSYNC, PORT, PRODUCT, STANDBYS};
 use crate::cluster::view::{Peer, View};
+use crate::driver::url::VIA;
 use crate::driver::{Cluster, Member};
 use crate::postgresql::patroni::NAME as PATRONI;
 use crate::postgresql::standbys::Synchronous;

@@ -10,6 +10,7 @@ mod negotiation;
 mod own;
 mod patroni;
 mod read_back;
+mod room;
 pub(crate) mod row;
 mod session;
 
@@ -30,6 +31,7 @@ use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
 use crate::driver::capabilities::{Admission, Facts, Guarantees, Health, Lifecycle, NewClient};
 use crate::driver::facts::{IsolationMode, Mode, Program, SystemInfo};
+use crate::driver::room::Gauge;
 use crate::driver::session::SessionClient;
 use crate::driver::sql::OBJECTS;
 use crate::driver::tuning::Changes;
@@ -276,6 +278,10 @@ impl TestData for PostgreSql {
 
     fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
         members::conclude(discovered)
+    }
+
+    fn gauge(&self, cluster: &Cluster, node: NodeId) -> Option<Box<dyn Gauge>> {
+        Some(room::gauge(cluster.node(node).endpoint(PORT)))
     }
 
     fn home(&self) -> &'static str {

@@ -14,6 +14,8 @@ use tokio_postgres::{
 
 use super::negotiation::log_in;
 use crate::cluster::endpoint::{Access, Endpoint, Stream};
+use crate::driver::Variable;
+use crate::driver::url::VIA;
 use crate::driver::{Dialect, UrlOption};
 
 /// The URLs and variables of libpq, as far as they apply to a client that stays with one server.
@@ -41,6 +43,7 @@ pub(super) const DIALECT: Dialect = Dialect {
         ("PGCONNECT_TIMEOUT", "connect_timeout"),
         ("PGCHANNELBINDING", "channel_binding"),
         ("PGGSSENCMODE", "gssencmode"),
+        ("PGTARGETSESSIONATTRS", "target_session_attrs"),
         ("PGSSLMODE", "sslmode"),
         ("PGREQUIRESSL", "tls"),
         ("PGSSLROOTCERT", "sslrootcert"),
@@ -48,11 +51,24 @@ pub(super) const DIALECT: Dialect = Dialect {
         ("PGSSLKEY", "sslkey"),
     ],
     usual_authorities: Some(".postgresql/root.crt"),
+    usual_revocations: Some(".postgresql/root.crl"),
+    // https://www.postgresql.org/docs/current/libpq-envars.html. The host of the URL replaces PGHOST, as in libpq.
+    environment: &[
+        ("PGPORT", Variable::Port),
+        ("PGHOSTADDR", Variable::PicksServer(&[])),
+        ("PGSERVICE", Variable::PicksServer(&[])),
+        ("PGSSLSNI", Variable::TightensTls(&["1"])),
+        ("PGSSLCRL", Variable::TightensTls(&[])),
+        ("PGSSLCRLDIR", Variable::TightensTls(&[])),
+        ("PGSSLCERTMODE", Variable::TightensTls(&["allow"])),
+        ("PGSSLNEGOTIATION", Variable::TightensTls(&["postgres"])),
+        ("PGSSLMINPROTOCOLVERSION", Variable::TightensTls(&["TLSv1", "TLSv1.1", "TLSv1.2"])),
+        ("PGSSLMAXPROTOCOLVERSION", Variable::TightensTls(&["TLSv1.3"])),
+        ("PGREQUIREAUTH", Variable::TightensLogin),
+    ],
     ..Dialect::PLAIN
 };
 
-/// The option with the address of a proxy or a pooler, which clients use in place of their nodes.
-pub(super) const VIA: &str = "via";
 /// The user and the database, unless the URL has others.
 const USUAL: &str = "postgres";
 

@@ -1,4 +1,4 @@
-//! The memory of a server, from `INFO`. <https://redis.io/docs/latest/develop/reference/eviction/>
+//! The memory and the connections of a server, from `INFO`. <https://redis.io/docs/latest/develop/reference/eviction/>
 
 use std::io;
 
@@ -6,7 +6,7 @@ use super::server::look;
 use super::wire::{Connection, Fields, command};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
-use crate::driver::room::{Gauge, Limit, Reading, Room, Volume};
+use crate::driver::room::{Connections, Gauge, Limit, Reading, Room, Volume};
 use crate::redis::shards;
 
 /// A field of a hash, or a key, without its value.
@@ -74,7 +74,11 @@ fn room(info: &Fields) -> Room {
     };
     let bytes = number("maxmemory");
     let free = bytes.saturating_sub(used + backlog_growth);
+    // Replicas and the cluster bus count against `maxclients`, but are not among the clients.
+    let connected =
+        number("connected_clients") + number("connected_slaves") + number("cluster_connections");
     Room {
+        connections: Connections::new("maxclients", number("maxclients") as i64, connected as i64),
         limit: (bytes > 0).then_some(Limit { name: "maxmemory", bytes, free, when_full }),
         evicted_keys: number("evicted_keys"),
         alarm: None,

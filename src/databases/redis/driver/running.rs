@@ -18,6 +18,7 @@ use super::{Redis, RedisCluster, cluster, keys, room, sentinel, strings};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
+use crate::driver::Variable;
 use crate::driver::room::{Gauge, Volume};
 use crate::driver::{
     Cluster, DataLossHazard, Dialect, Driver, MARK, MARK_KEY, Modes, Pending, Removed, TestData,
@@ -35,6 +36,7 @@ const DIALECT: Dialect = Dialect {
     path: Some("database"),
     options: &[UrlOption::new(MASTER, &[])],
     variables: &[("VALKEYCLI_AUTH", "password"), ("REDISCLI_AUTH", "password")],
+    environment: &[("VALKEYCLI_PORT", Variable::Port)],
     ..Dialect::PLAIN
 };
 const CLUSTER_DIALECT: Dialect =

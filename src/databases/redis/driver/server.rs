@@ -14,6 +14,7 @@ use super::keys::hash_of;
 use super::strings;
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::cluster::endpoint::Endpoint;
+use crate::cluster::full::not_connected;
 use crate::cluster::spec::ClusterSpec;
 use crate::driver::facts::{Scope, Setting};
 use crate::driver::padding::padded;
@@ -235,7 +236,7 @@ impl Line {
         if self.open.as_ref().is_none_or(|(open, _)| *open != server.address) {
             match greeted(&server, options.greeting).await {
                 Ok(connection) => self.open = Some((server.address, connection)),
-                Err(_) => return Response::Refused,
+                Err(error) => return not_connected(&error),
             }
         }
         let Some((_, connection)) = &mut self.open else { return Response::Refused };

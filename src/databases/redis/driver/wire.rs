@@ -12,6 +12,7 @@ use tokio::io::{
 };
 
 use crate::cluster::endpoint::{Endpoint, Login, Stream};
+use crate::cluster::full::is_lack_of_connections;
 
 /// The largest reply and the longest array that are accepted.
 const LONGEST: usize = 1 << 24;
@@ -165,7 +166,9 @@ impl Connection {
             Err(CommandError::Said(message)) => {
                 // A server that lacks the command repeats its arguments.
                 let message = message.split(", with args").next().unwrap_or_default();
-                Err(io::Error::new(ErrorKind::PermissionDenied, message))
+                let is_full = is_lack_of_connections(message);
+                let kind = if is_full { ErrorKind::Other } else { ErrorKind::PermissionDenied };
+                Err(io::Error::new(kind, message))
             }
         }
     }

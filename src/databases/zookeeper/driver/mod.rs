@@ -23,6 +23,7 @@ use self::discovery::Status;
 use self::registers::ZooKeeperClient;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::view::{Discovered, View};
+use crate::driver::Variable;
 use crate::driver::capabilities::{Facts, Guarantees, Health, Lifecycle, NewClient};
 use crate::driver::facts::{Mode, Program, SystemInfo};
 use crate::driver::hadoop::{ZOOKEEPER_CHANGES, ZOOKEEPER_TIMES};
@@ -107,6 +108,10 @@ const DIALECT: Dialect = Dialect {
     schemes: &["zk"],
     path: Some("chroot"),
     options: &[UrlOption::new(sasl::OPTION, &["DIGEST-MD5"])],
+    environment: &[
+        ("CLIENT_JVMFLAGS", Variable::JavaOptions("zookeeper.client.secure=true")),
+        ("JVMFLAGS", Variable::JavaOptions("zookeeper.client.secure=true")),
+    ],
     ..Dialect::PLAIN
 };
 
