@@ -79,6 +79,8 @@ pub struct StoreEvidence {
     pub unread_log: Option<String>,
     /// How often nodes have logged each line of `must_reach`, by its name.
     pub reached: BTreeMap<String, u64>,
+    /// The first line that has matched each of them, as a clause.
+    pub first_reached: BTreeMap<String, String>,
     /// Whether other runs may reach what this one has not.
     pub is_one_of_many: bool,
     /// The first successful answer whose result had the wrong form.

@@ -133,7 +133,7 @@ impl Life<'_> {
     /// Carries out the run. If its cluster does not start, the cause of the error is a [`LiveError`].
     pub fn run(mut self, observer: &mut dyn Observer) -> Result<Outcome> {
         let (workload, dir) = (self.workload, self.dir);
-        try_model(workload.clients.registers.object, self.paths.cancel)?;
+        try_model(workload, self.paths.cancel)?;
         dir.replace("workload.toml", |out| {
             out.write_all(workload_file::text(workload, None).as_bytes())
         })?;
@@ -162,7 +162,7 @@ impl Life<'_> {
         if matches!(workload.target, Target::Installed(_)) {
             run.read_repeated_errors(workload, dir.path());
             run.search_logs(workload, dir.path());
-            run.evidence.reached = run.count_reached(workload, dir.path());
+            run.count_reached(workload, dir.path());
             run.evidence.is_one_of_many = self.options.is_one_of_many;
             run.ask_rule(workload, &self.paths);
         }

@@ -1,5 +1,9 @@
 //! Runs the command of a model of the user's, and carries the checker's questions to it.
 
+mod hidden;
+
+use std::borrow::Cow;
+use std::fs::File;
 use std::io::{self, Read as _, Write as _};
 use std::os::fd::AsFd;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
@@ -7,11 +11,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use quorate_checker::{Cancel, Program};
+use quorate_databases::cluster::secrets::{Secrets, hidden_in, restored_in};
 use quorate_harness::support::escape::shell_word;
-use quorate_platform::process::Process;
+use quorate_platform::mask::Mask;
+use quorate_platform::os::unnamed_file;
+use quorate_platform::process::{Process, Supervisor};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionbio};
-use tempfile::NamedTempFile;
+use serde_json::Value as Json;
+
+pub use hidden::WithHiddenResults;
 
 /// How long an answer may take. The first one includes the start of the program.
 const ANSWER_MAX: Duration = Duration::from_secs(20);
@@ -28,6 +37,8 @@ const QUESTIONS_PER_LOOK: u64 = 256;
 #[derive(Debug)]
 pub struct ModelCommand {
     command: String,
+    /// The history has a mark for each of these, whereas the program only knows what the store has said.
+    secrets: Secrets,
     running: Mutex<Option<Running>>,
 }
 
@@ -37,7 +48,7 @@ struct Running {
     input: ChildStdin,
     output: ChildStdout,
     /// Its standard error.
-    log: NamedTempFile,
+    log: File,
     questions: u64,
     buffer: Box<[u8]>,
 }
@@ -63,7 +74,12 @@ enum Silence {
 
 impl ModelCommand {
     pub fn program(command: &str) -> Arc<Self> {
-        Arc::new(Self { command: command.to_owned(), running: Mutex::new(None) })
+        Self::with_secrets(command, Secrets::default())
+    }
+
+    /// The model of a run with these secrets.
+    pub(crate) fn with_secrets(command: &str, secrets: Secrets) -> Arc<Self> {
+        Arc::new(Self { command: command.to_owned(), secrets, running: Mutex::new(None) })
     }
 
     /// The option that names it, as in a shell.
@@ -72,9 +88,14 @@ impl ModelCommand {
     }
 
     fn start(&self) -> io::Result<Running> {
-        let (mut command, log) = (Command::new("sh"), NamedTempFile::new()?);
-        command.args(["-c", &self.command]).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut process = Process::start(command, log.path())?;
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &self.command]).envs(self.secrets.variables());
+        // The supervisor ends all that the command has started, also if Quorate is killed.
+        let mut command = Supervisor::new(&std::env::current_exe()?).command(&shell);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let (log, log_path) = unnamed_file()?;
+        let mut process =
+            Process::start_supervised(command, &log_path)?.with_mask(self.secrets.mask());
         let child = process.child();
         let (input, output) = child.stdin.take().zip(child.stdout.take()).ok_or(Errno::PIPE)?;
         // A program that does not read must not block a long question.
@@ -92,10 +113,33 @@ impl Program for ModelCommand {
                 slot.insert(self.start().map_err(|error| io::Error::other(Silence::Io(error)))?)
             }
         };
-        let answer = running.exchange(line, cancel).map_err(|silence| running.explain(&silence));
+        let mask = self.secrets.mask();
+        let question = translated(line, mask, restored_in);
+        let answer =
+            running.exchange(&question, cancel).map_err(|silence| running.explain(&silence));
         // A late answer must not be taken for the next one.
         slot.take_if(|_| answer.is_err());
-        answer
+        if mask.is_empty() {
+            answer
+        } else {
+            Ok(translated(&answer?, mask, hidden_in).into_owned())
+        }
+    }
+}
+
+/// A line whose secrets are hidden, or restored. The checker quotes a line that is no JSON, so that loses its secrets.
+fn translated<'l>(
+    line: &'l str,
+    mask: &Mask,
+    translate: for<'j> fn(&'j Json, &Mask) -> Cow<'j, Json>,
+) -> Cow<'l, str> {
+    if mask.is_empty() {
+        return line.into();
+    }
+    let Ok(json) = serde_json::from_str(line) else { return mask.text(line).into() };
+    match translate(&json, mask) {
+        Cow::Owned(changed) => changed.to_string().into(),
+        Cow::Borrowed(_) => line.into(),
     }
 }
 
@@ -173,7 +217,7 @@ impl Running {
     }
 
     fn check_log(&self) -> Result<(), Silence> {
-        let is_long = self.log.as_file().metadata()?.len() > LOG_BYTES_MAX;
+        let is_long = self.log.metadata()?.len() > LOG_BYTES_MAX;
         if is_long { Err(Silence::LongLog) } else { Ok(()) }
     }
 

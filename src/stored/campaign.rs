@@ -13,8 +13,15 @@ use crate::verdict::OUT_OF_BUDGET;
 /// `campaign.json`. `rows.jsonl` has its version.
 pub const MANIFEST: Format = Format {
     name: "a campaign",
-    version: 8,
-    earlier: &[(1, add_parts), (4, unchanged), (5, unchanged), (6, unchanged), (7, unchanged)],
+    version: 9,
+    earlier: &[
+        (1, add_parts),
+        (4, unchanged),
+        (5, unchanged),
+        (6, unchanged),
+        (7, unchanged),
+        (8, unchanged),
+    ],
 };
 
 /// `schedules.json`.

@@ -5,13 +5,13 @@ use quorate_harness::support::wording::capitalised;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::format::{Format, rename};
+use crate::format::{Format, rename, unchanged};
 use crate::names;
 
 /// `verdict.json`, which is also the JSON of `run`.
 pub const VERDICT: Format = Format {
     name: "the verdict of a run",
-    version: 3,
+    version: 4,
     earlier: &[
         (
             1,
@@ -23,6 +23,7 @@ pub const VERDICT: Format = Format {
             rename_fields(verdict);
             Ok(())
         }),
+        (3, unchanged),
     ],
 };
 

@@ -7,6 +7,7 @@ use quorate_databases::cluster::own_server::MustReach;
 use quorate_databases::cluster::own_server::{
     ErrorRule, NamedSettings, OwnRule, ResponsePattern, ServerInterface,
 };
+use quorate_databases::cluster::secrets::Secrets;
 use quorate_databases::cluster::spec::ClusterSpec;
 use quorate_databases::driver::Existing;
 use quorate_databases::own_server::{TCP, functions};
@@ -72,8 +73,8 @@ pub(super) fn read(
     // If both match an error, its outcome is in doubt.
     for (name, is_definite) in [("server.info", false), ("server.fail", true)] {
         let Some(Field { value, place }) = file.get(name)? else { continue };
-        for pattern in
-            patterns(value).map_err(|problem| file.source.error(&place, name, problem))?
+        for pattern in patterns(value, &spec.secrets)
+            .map_err(|problem| file.source.error(&place, name, problem))?
         {
             spec.clients.error_rules.push(ErrorRule { pattern, is_definite });
         }
@@ -117,11 +118,16 @@ pub(super) fn read_for_system(
     file.place(field).map_or(Ok(()), |place| Err(file.source.error(place, field, problem)))
 }
 
-/// Statuses or codes, and parts of texts.
-pub(super) fn patterns(given: Vec<toml::Value>) -> Result<Vec<ResponsePattern>, String> {
+/// Statuses or codes, and parts of texts. A stored workload has a variable wherever such a text had a secret.
+pub(super) fn patterns(
+    given: Vec<toml::Value>,
+    secrets: &Secrets,
+) -> Result<Vec<ResponsePattern>, String> {
     let pattern = |value| match value {
         toml::Value::Integer(code @ 0..=0xffff_ffff) => Ok(ResponsePattern::Code(code as u32)),
-        toml::Value::String(text) if !text.trim().is_empty() => Ok(ResponsePattern::Text(text)),
+        toml::Value::String(text) if !text.trim().is_empty() => {
+            Ok(ResponsePattern::Text(secrets.filled(&text)))
+        }
         other => Err(format!(
             "found {other}; expected a status such as 503, or a text such as \"not leader\""
         )),

@@ -155,12 +155,11 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
         ));
     }
     besides_nodes(file, "a server")?;
-    let mut spec = ClusterSpec::default();
-    client_program::read(file, "server", &settings::declared(file)?, &mut spec)?;
-    let mut found = Secrets::default();
-    let mut server = description(file, &spec, &mut found)?;
-    keep_secrets_out(&mut server, &found);
-    spec.secrets = found;
+    let (mut server, mut spec) = read(file, Secrets::default())?;
+    // Patterns and choices may repeat a secret, but the secrets are only known once the headers have been read.
+    if spec.secrets.names().next().is_some() {
+        (server, spec) = read(file, spec.secrets)?;
+    }
     read_promise(file, &mut server, &mut spec)?;
     if let ServerInterface::Http(api) = &server.interface {
         if file.has("server.operations") {
@@ -198,6 +197,17 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
         warn(&warning);
     }
     Ok(Some(real))
+}
+
+/// Reads the table with the secrets that are known so far. The result has those that the table has.
+fn read(file: &File, secrets: Secrets) -> Resolved<(OwnServer, ClusterSpec)> {
+    let mut spec = ClusterSpec { secrets, ..ClusterSpec::default() };
+    client_program::read(file, "server", &settings::declared(file)?, &mut spec)?;
+    let mut found = Secrets::default();
+    let mut server = description(file, &spec, &mut found)?;
+    keep_secrets_out(&mut server, &found);
+    spec.secrets = found;
+    Ok((server, spec))
 }
 
 /// Puts variables in the place of the secrets among the fields, which are what is stored.

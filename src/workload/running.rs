@@ -10,6 +10,7 @@ use quorate_harness::nemesis::{FaultKind, FaultSchedule, Targets};
 use quorate_harness::support::time::{Nanos, SECOND, show_duration};
 use quorate_harness::support::toml_text::TomlText as _;
 use quorate_harness::support::warnings::warn;
+use quorate_platform::mask::Mask;
 
 use super::Workload;
 use super::file::{Field, File, Place, RawFault};
@@ -79,9 +80,14 @@ impl File {
 }
 
 impl Workload {
-    /// Fails if a variable with one of its secrets is not set. The error says which.
-    pub fn require_secrets(&self) -> Result<(), String> {
-        self.real().map_or(Ok(()), |real| real.spec.secrets.require())
+    /// Fails for what a stored run may have, but no new one: a secret whose variable is not set, or a useless pattern.
+    pub fn ensure_runnable(&self) -> Result<(), String> {
+        self.real().map_or(Ok(()), |real| real.spec.ensure_runnable())
+    }
+
+    /// Hides the secrets of its cluster.
+    pub fn mask(&self) -> Mask {
+        self.real().map_or_default(|real| real.spec.secrets.mask().clone())
     }
 
     /// Whether a fault waits for the end of those of other kinds. Otherwise two may take a majority between them, and

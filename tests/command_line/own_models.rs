@@ -142,3 +142,41 @@ fn a_mistake_in_a_declaration_names_its_cause() {
         answer(&shell, &["torture", "w.toml", "--dry-run"], 254, &["w.toml:5", phrase]);
     }
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_model_and_what_it_starts_end_with_quorate() {
+    use std::time::{Duration, Instant};
+
+    let wait_until = |is_so: &dyn Fn() -> bool| {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while !is_so() {
+            assert!(Instant::now() < deadline);
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    };
+    for is_killed in [false, true] {
+        let shell = Shell::new();
+        let event =
+            |kind| format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"pop\",\"value\":1}}\n");
+        shell.write("h.jsonl", event("invoke") + &event("ok"));
+        let rest = if is_killed {
+            "exec sleep 300"
+        } else {
+            r#"while read -r _; do echo '{"state":1}'; done"#
+        };
+        let model = format!("setsid sleep 300 > /dev/null & echo $$ $! > new; mv new pids; {rest}");
+        let mut check = shell.command("check h.jsonl --model-command").arg(model).spawn().unwrap();
+        wait_until(&|| shell.path("pids").exists());
+        if is_killed {
+            check.kill().unwrap();
+        }
+        check.wait().unwrap();
+        for pid in std::fs::read_to_string(shell.path("pids")).unwrap().split_whitespace() {
+            // A zombie has no command line.
+            wait_until(&|| {
+                std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default().is_empty()
+            });
+        }
+    }
+}

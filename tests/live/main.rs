@@ -6,6 +6,7 @@
 #[macro_use]
 extern crate quorate_test_attribute;
 
+mod as_said;
 #[path = "../common/attempts.rs"]
 mod attempts;
 mod cluster;

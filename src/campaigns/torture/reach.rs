@@ -37,6 +37,8 @@ pub(crate) struct Reach {
     pub(super) injected: u64,
     /// Not runs, but how often the nodes of conclusive runs have logged each line of `must_reach`.
     pub(crate) reached: BTreeMap<String, u64>,
+    /// The first line that has matched each of them, as a clause.
+    first_reached: BTreeMap<String, String>,
     pub(crate) caveats: CaveatsOfRuns,
     /// Inconclusive runs count too, since a long downtime makes a run inconclusive.
     pub(crate) impact: BTreeMap<Metric, Distribution>,
@@ -63,6 +65,9 @@ impl Reach {
             self.conclusive += 1;
             for (name, count) in known.iter().flat_map(|known| &known.reached) {
                 *self.reached.entry(name.clone()).or_default() += count;
+            }
+            for (name, line) in known.iter().flat_map(|known| &known.first_reached) {
+                self.first_reached.entry(name.clone()).or_insert_with(|| line.clone());
             }
             // A simulated trial also has the faults of its search.
             self.with_faults +=
@@ -196,6 +201,11 @@ impl super::Tally {
             *all.entry(name.clone()).or_default() += count;
         }
         all
+    }
+
+    /// The first line that has matched each entry of `must_reach`, as a clause.
+    pub fn first_reached(&self) -> BTreeMap<String, String> {
+        self.reach.iter().rev().flat_map(|runs| runs.first_reached.clone()).collect()
     }
 
     /// The kinds of faults that its runs have had.

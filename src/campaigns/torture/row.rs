@@ -95,6 +95,9 @@ pub(super) struct Circumstances {
     /// How often its nodes have logged each line of `must_reach`. Rows before version 8 have none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) reached: BTreeMap<String, u64>,
+    /// The first line that has matched each of them, as a clause. Rows before version 9 have none.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) first_reached: BTreeMap<String, String>,
     /// Only a probe measures them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) quorums: Option<MeasuredQuorums>,

@@ -2,7 +2,7 @@
 //! run has found in other ways.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use quorate_checker::{Gap, Verdict};
 use quorate_output::report::{VerdictFile, fit, gaps_of_run};
@@ -16,6 +16,11 @@ use quorate_workload::Caveats;
 
 const HISTORY: &str = "history.jsonl";
 
+/// The file of the history, if `path` is the directory of a run, and otherwise `path`.
+pub(super) fn history_of(path: &Path) -> PathBuf {
+    if path.is_dir() { path.join(HISTORY) } else { path.to_owned() }
+}
+
 /// It is empty for a history that no run of Quorate has recorded.
 #[derive(Debug, Default)]
 pub struct RecordedRun {
@@ -23,13 +28,15 @@ pub struct RecordedRun {
     headline: Option<Headline>,
     /// Whether the cluster has failed the run. An expected anomaly that did not occur is no such failure.
     has_failed: bool,
+    /// Whether its own check has found the history valid.
+    pub(super) was_valid: bool,
     pub caveats: Caveats,
 }
 
 impl RecordedRun {
     /// `path` is a history, or the directory of a run, which may belong to a campaign.
     pub fn of(path: &Path) -> Self {
-        let history = if path.is_dir() { path.join(HISTORY) } else { path.to_owned() };
+        let history = history_of(path);
         let gaps = run_of(path).map_or_else(|| gaps_beside(&history), |run| gaps_of_run(&run));
         let mut run = Self { gaps, ..Self::default() };
         if !history.ends_with(HISTORY) {
@@ -39,6 +46,7 @@ impl RecordedRun {
         if let Ok(result) = VerdictFile::read(&history.with_file_name("verdict.json")) {
             (run.has_failed, is_in_history) =
                 (result.has_failed(), result.verdict == Some(Verdict::Invalid));
+            run.was_valid = result.verdict == Some(Verdict::Valid);
             (run.headline, run.caveats) = (Some(result.headline), result.caveats);
         }
         // A campaign can fail a run whose own headline is only about an expected anomaly.

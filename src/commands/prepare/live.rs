@@ -64,7 +64,7 @@ pub fn prepare(
                 if workload.target.is_existing() { "one cluster" } else { "addresses or files" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
-        workload.require_secrets().map_err(anyhow::Error::msg)?;
+        workload.ensure_runnable().map_err(anyhow::Error::msg)?;
         enter_namespace_of_user(workload, None)?;
         reject_unsupported(workload, world_of(None, workload)?)?;
         if let Target::Installed(choice) = &workload.target {

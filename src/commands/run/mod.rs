@@ -126,7 +126,7 @@ impl SingleRun {
     pub fn run(&self, mut test: Resolved) -> Result<(Ended<'_>, Outcome, TraceBuilder)> {
         let seed = self.seed.or(test.seed).map_or_else(default_seed, Ok)?;
         let world = world_of(self.world, &test.workload)?;
-        test.workload.require_secrets().map_err(Error::msg)?;
+        test.workload.ensure_runnable().map_err(Error::msg)?;
         prepare_machine(self, &test.workload, seed, world)?;
         require_room(&test.workload, 1)?;
         let interrupt = Interrupt::listen()?;

@@ -4,7 +4,7 @@ mod additions;
 mod quorums;
 mod settings;
 
-pub use additions::{Additions, MustReach, OwnRule, SharedService, command_of};
+pub use additions::{Additions, LinePattern, MustReach, OwnRule, SharedService, command_of};
 pub use quorums::{QuorumSize, Quorums, Versions};
 pub use settings::{BySetting, Chosen, NamedSettings, in_words, variable_of};
 
@@ -16,6 +16,7 @@ use quorate_harness::client::{KnownError, StoreError};
 use quorate_harness::nemesis::Moment;
 use quorate_harness::protocol::promise::Condition;
 use quorate_harness::support::escape::file_name;
+use quorate_platform::mask::Mask;
 
 #[derive(Debug, Clone)]
 pub struct OwnServer {
@@ -97,6 +98,8 @@ pub struct HttpApi {
     pub differs: Vec<ResponsePattern>,
     /// The responses to another operation that the state of its object does not allow.
     pub rejected: Vec<ResponsePattern>,
+    /// Whether the workload lists those itself. They then also say that any other operation has had no effect.
+    pub lists_rejections: bool,
     pub redirects: Redirects,
 }
 
@@ -136,11 +139,12 @@ pub struct ErrorRule {
 
 impl ErrorRule {
     /// The error for a response with this text. It is named after the pattern.
-    pub(crate) fn error(&self, text: &str) -> StoreError {
+    pub(crate) fn error(&self, text: &str, mask: &Mask) -> StoreError {
         static FAIL: KnownError = KnownError::fail("", "failed", "the workload says so");
         static INFO: KnownError = KnownError::info("", "unknown", "the workload says so");
         let general = if self.is_definite { &FAIL } else { &INFO };
-        general.with_name_and_text(file_name(&self.pattern.to_string()), text)
+        let name = file_name(&mask.text(&self.pattern.to_string()));
+        general.with_name_and_text(name, &mask.text(text))
     }
 }
 

@@ -1,7 +1,9 @@
 //! The passwords and tokens of a cluster. Files and outputs only ever have the names of their variables.
 
+mod json;
 mod repeated;
 
+pub use json::{change_texts, hidden_in, restored_in};
 pub use repeated::{Syntax, names_secret};
 
 use std::{env, fmt, fs};
@@ -104,6 +106,15 @@ impl Secrets {
 
     pub fn value(&self, variable: &str) -> Option<&str> {
         self.variables().find(|(name, _)| *name == variable).map(|(_, value)| value)
+    }
+
+    /// A text with the value of each of these variables in the place of its `${NAME}`.
+    pub fn filled(&self, text: &str) -> String {
+        let mut filled = text.to_owned();
+        for (variable, value) in self.variables() {
+            filled = filled.replace(&format!("${{{variable}}}"), value);
+        }
+        filled
     }
 
     /// Fails unless each variable has a value. The error says which to set.

@@ -235,25 +235,31 @@ impl ClusterSpec {
         self.settings.get(name).map(String::as_str)
     }
 
+    /// Fails for what a stored run may have, but no new one: a secret whose variable is not set, or a useless pattern.
+    pub fn ensure_runnable(&self) -> Result<(), String> {
+        self.secrets.require()?;
+        self.server.as_ref().map_or(Ok(()), |server| server.additions.check_patterns())
+    }
+
     /// What the user says that an error with this text means, if anything.
     pub(crate) fn classified(&self, text: &str) -> Option<StoreError> {
         self.clients
             .error_rules
             .iter()
             .find(|rule| rule.pattern.matches(text))
-            .map(|rule| rule.error(text))
+            .map(|rule| rule.error(text, self.secrets.mask()))
     }
 
     /// What an error with this text means: what the user says, or else what the table of the system says. An unknown error
     /// keeps its text, and so does a refusal for lack of room.
     pub fn meaning(&self, in_table: &'static KnownError, text: &str) -> StoreError {
-        let text = &self.secrets.mask().text(text);
+        let quoted = &self.secrets.mask().text(text);
         if let Ok(mut last) = self.observed.last_error.try_lock() {
-            text.clone_into(&mut last);
+            quoted.clone_into(&mut last);
         }
         self.classified(text).unwrap_or_else(|| match in_table {
-            unknown if *unknown == KnownError::UNKNOWN => unknown.with_text(text),
-            known => quoting_lack_of_room(known, text),
+            unknown if *unknown == KnownError::UNKNOWN => unknown.with_text(quoted),
+            known => quoting_lack_of_room(known, quoted),
         })
     }
 

@@ -1,5 +1,6 @@
 //! What the templates and the client programs of the user call an operation, and what their reads return.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use quorate_checker::Datum;
@@ -10,6 +11,7 @@ use quorate_harness::support::text::without_middle;
 use quorate_harness::support::warnings::warn;
 use serde_json::Value as Json;
 
+use crate::cluster::secrets::{hidden_in, restored_in};
 use crate::cluster::spec::ClusterSpec;
 
 pub const CAS: &str = "cas";
@@ -82,11 +84,14 @@ impl Message {
             if is_single { Call::OF_SINGLE_LIST } else { object.kind().calls },
             operation.action,
         )?;
-        Some(Self {
-            name: call.name,
-            arguments: call.arguments_of(object, operation),
-            call: Some(call),
-        })
+        let mut arguments = call.arguments_of(object, operation);
+        // A choice of the user's own operation may equal a secret. Only the store and the model get that.
+        for (_, argument) in &mut arguments {
+            if let Cow::Owned(restored) = restored_in(argument, spec.secrets.mask()) {
+                *argument = restored;
+            }
+        }
+        Some(Self { name: call.name, arguments, call: Some(call) })
     }
 
     pub fn returns(&self) -> Returns {
@@ -106,6 +111,8 @@ impl Message {
         result: &Json,
     ) -> Option<Response> {
         let object = spec.clients.object;
+        // The history gets this. Results are only compared with each other, or with those of a model that hides them alike.
+        let result = &*hidden_in(result, spec.secrets.mask());
         match (self.call, result) {
             (None, _) => {
                 return Some(Response::Answer(Box::new(

@@ -15,7 +15,8 @@ fn kind_of(&OwnObject { functions, ref text, .. }: &OwnObject) -> ObjectKind {
         let fields = Vec::from_iter(["key"].into_iter().chain(names));
         let fields = interned::value(&fields.join(" "), fields).as_slice();
         let returns = if function.reads { Returns::OfOwnRead } else { Returns::OfOwnChange };
-        Call::new(function.name, function.name, fields, returns)
+        let call = Call::new(function.name, function.name, fields, returns);
+        if function.reads { call } else { call.rejectable() }
     };
     // The final reads should show all that there is, as a read without arguments does.
     let reads = functions.iter().filter(|function| function.reads);
@@ -41,7 +42,7 @@ impl OwnObject {
         declared: toml::Table,
     ) -> Option<Self> {
         let has = |reads: bool| functions.iter().any(|function| function.reads == reads);
-        let text = format!("{name}\n{declared}");
+        let text = format!("{name}\n{declared}\n{functions:?}");
         (has(true) && has(false)).then_some(Self { name, model, functions, declared, text })
     }
 

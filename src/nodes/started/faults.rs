@@ -57,7 +57,7 @@ impl Hosts for Installed {
                     } else {
                         self.nodes[usize::from(*id)].logs.clone()
                     };
-                    let tail = LogTail::from_now(&logs);
+                    let tail = LogTail::from_now(&logs).with_mask(self.real.spec.secrets.mask());
                     self.confirmations.expect(Proof::Logged(tail, logged.to_owned()));
                 }
                 self.set_cuts(links, true).map_err(LiveError::partition)?

@@ -122,9 +122,10 @@ impl Servers for Installed {
     fn take_lines(&mut self) -> Vec<(NodeId, String)> {
         let mut lines = Vec::new();
         for (id, node) in (0..).zip(&mut self.nodes) {
-            let tail = node
-                .unread
-                .get_or_insert_with(|| LogTail::from_offsets(&node.logs, &node.log_starts));
+            let tail = node.unread.get_or_insert_with(|| {
+                LogTail::from_offsets(&node.logs, &node.log_starts)
+                    .with_mask(self.real.spec.secrets.mask())
+            });
             lines.extend(tail.take_lines().into_iter().map(|line| (id, line)));
         }
         lines

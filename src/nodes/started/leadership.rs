@@ -24,7 +24,9 @@ impl Installed {
                 .and_then(|server| server.leader_log.as_deref())
                 .filter(|_| !node.logs.is_empty());
             if let Some(line) = announcement {
-                let tail = node.elections.get_or_insert_with(|| LogTail::from_start(&node.logs));
+                let tail = node.elections.get_or_insert_with(|| {
+                    LogTail::from_start(&node.logs).with_mask(self.real.spec.secrets.mask())
+                });
                 if std::iter::from_fn(|| tail.find(&[line])).count() > 0 {
                     self.leaders.elect(id);
                 }

@@ -17,6 +17,7 @@ use quorate_harness::world::LiveError;
 use quorate_platform::process::{Process, Signal};
 
 use super::confirmation::{Flag, Proof};
+use super::logs::LogTail;
 use super::trigger::TimedKill;
 use super::{Installed, files};
 use crate::hosts::Hosts as _;
@@ -203,7 +204,10 @@ impl Installed {
         let kill = TimedKill::arm(
             trigger,
             lose_unsynced,
-            (&self.cluster.node(watched).dir, &logs),
+            (
+                &self.cluster.node(watched).dir,
+                LogTail::from_now(&logs).with_mask(self.real.spec.secrets.mask()),
+            ),
             supervisors,
         );
         self.confirmations.expect(Proof::Flag(kill.has_fired.clone()));

@@ -5,27 +5,38 @@ use std::io::{BufRead as _, BufReader, Seek as _, SeekFrom};
 use std::path::PathBuf;
 
 use quorate_databases::driver::internals::{FalseAlarms, Internals};
+use quorate_platform::mask::Mask;
 
 /// The part of some logs that has not been read yet.
 #[derive(Debug, Clone)]
-pub(super) struct LogTail(Vec<(PathBuf, u64)>);
+pub(super) struct LogTail {
+    offsets: Vec<(PathBuf, u64)>,
+    /// Marks may or may not have replaced the secrets in a line by the time it is read.
+    mask: Mask,
+}
 
 impl LogTail {
     /// These logs, each from its offset on.
     pub(super) fn from_offsets(logs: &[PathBuf], offsets: &[u64]) -> Self {
-        Self(logs.iter().cloned().zip(offsets.iter().copied()).collect())
+        let offsets = logs.iter().cloned().zip(offsets.iter().copied()).collect();
+        Self { offsets, mask: Mask::default() }
     }
 
     /// All of these logs.
     pub(super) fn from_start(logs: &[PathBuf]) -> Self {
-        Self(logs.iter().map(|log| (log.clone(), 0)).collect())
+        Self::from_offsets(logs, &vec![0; logs.len()])
     }
 
     /// What is added to these logs from now on.
     pub(super) fn from_now(logs: &[PathBuf]) -> Self {
-        Self(
-            logs.iter().map(|log| (log.clone(), log.metadata().map_or(0, |it| it.len()))).collect(),
-        )
+        let ends: Vec<u64> =
+            logs.iter().map(|log| log.metadata().map_or(0, |it| it.len())).collect();
+        Self::from_offsets(logs, &ends)
+    }
+
+    /// Searches the lines as the node has written them, and returns them without these secrets.
+    pub(super) fn with_mask(self, mask: &Mask) -> Self {
+        Self { mask: mask.clone(), ..self }
     }
 
     /// Reads on to the next whole line that contains one of these texts. Returns it with its log.
@@ -33,7 +44,7 @@ impl LogTail {
         self.read_until(|line| texts.iter().any(|text| line.contains(text)))
     }
 
-    /// Reads all whole lines.
+    /// Reads all whole lines, as the node has written them.
     pub(super) fn take_lines(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         self.read_until(|line| {
@@ -44,7 +55,7 @@ impl LogTail {
     }
 
     fn read_until(&mut self, mut is_wanted: impl FnMut(&str) -> bool) -> Option<(PathBuf, String)> {
-        self.0.iter_mut().find_map(|(log, offset)| {
+        self.offsets.iter_mut().find_map(|(log, offset)| {
             let mut file = BufReader::new(File::open(&log).ok()?);
             file.seek(SeekFrom::Start(*offset)).ok()?;
             loop {
@@ -53,8 +64,8 @@ impl LogTail {
                     file.read_until(b'\n', &mut line).ok().filter(|_| line.ends_with(b"\n"))?
                         as u64;
                 let line = String::from_utf8_lossy(&line);
-                if is_wanted(&line) {
-                    return Some((log.clone(), line.trim_end().to_owned()));
+                if is_wanted(&self.mask.restore(&line)) {
+                    return Some((log.clone(), self.mask.text(line.trim_end())));
                 }
             }
         })

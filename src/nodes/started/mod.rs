@@ -181,7 +181,7 @@ impl Installed {
         hazards: Hazards,
     ) -> Result<Self, LiveError> {
         let system = real.system;
-        real.spec.secrets.require().map_err(super::world::no_login)?;
+        real.spec.ensure_runnable().map_err(super::world::no_login)?;
         let found = real.find().map_err(|error| match error {
             BuildError::NotFound(error) => LiveError::NotFound(error),
             error => LiveError::SetUp { what: "the programs", error: io::Error::other(error) },

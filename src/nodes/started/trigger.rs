@@ -1,6 +1,6 @@
 //! Kills a node as soon as a file appears or a line is logged.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -31,14 +31,11 @@ impl TimedKill {
     pub(super) fn arm(
         trigger: Trigger,
         lose_unsynced: bool,
-        (dir, logs): (&Path, &[PathBuf]),
+        (dir, mut tail): (&Path, LogTail),
         supervisors: Vec<u32>,
     ) -> Self {
         let mut has_happened: Box<dyn FnMut() -> bool + Send> = match trigger {
-            Trigger::Log(text) => {
-                let mut tail = LogTail::from_now(logs);
-                Box::new(move || tail.find(&[&text]).is_some())
-            }
+            Trigger::Log(text) => Box::new(move || tail.find(&[&text]).is_some()),
             Trigger::File(pattern) => {
                 let (dir, mut known) = (dir.to_owned(), matching(dir, &pattern));
                 Box::new(move || {

@@ -2,7 +2,7 @@
 //! leader. `docs/formats.md` has the format.
 //!
 //! Nodes write to their own files, which a thread follows. With a pipe in between, a slow reader would stall a node, and a
-//! kill of Quorate would lose its last lines. That thread also overwrites any secret of the run that a line has.
+//! kill of Quorate would lose its last lines. That thread also puts a mark in the place of each secret that a line has.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

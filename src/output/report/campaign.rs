@@ -49,8 +49,8 @@ pub fn campaign_facts(
         }
     };
     facts.entry(Rank::Decides, "tested", &format!("{} operations{faults}.", grouped(tally.ops)));
-    let reached = super::run::evidence::times_reached(&tally.reached());
-    facts.entry(Rank::Decides.only_if(!is_violated), "reached", &reached);
+    let reached = super::run::evidence::lines_reached(&tally.reached(), &tally.first_reached());
+    facts.entries(Rank::Decides.only_if(!is_violated), "reached", &reached);
     if tally.branches > 0 {
         let text = format!(
             "{} further short runs, with faults aimed at steps of the protocol",

@@ -71,6 +71,9 @@ pub struct Evidence {
     /// How often nodes have logged each line of `must_reach`, by its name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub reached: BTreeMap<String, u64>,
+    /// The first line that has matched each of them, as a clause.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub first_reached: BTreeMap<String, String>,
     /// Why some or all violations could not have been observed; empty unless this makes the headline inconclusive.
     pub vacuous: String,
 }

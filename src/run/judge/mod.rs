@@ -75,7 +75,7 @@ pub use headline::{Headline, Mark, NO_FAULTS, Standing};
 pub use hierarchy::{Hierarchy, Row};
 pub use history::{CheckedProperty, named_anomalies, untested};
 pub(crate) use objects::try_model;
-pub use objects::{checked_as, judged_as, read_as};
+pub use objects::{checked_as, read_as};
 pub(crate) use quorums::{TOO_FEW_REPLICAS, as_set};
 pub use staleness::{OverallStaleness, OverallTimes};
 pub(crate) use summary::gaps_of_streamed;
@@ -368,6 +368,7 @@ impl Prechecked {
             }
         };
         evidence.reached.clone_from(&run.evidence.reached);
+        evidence.first_reached.clone_from(&run.evidence.first_reached);
         let has_nodes =
             workload.target.is_program() || object.has_transactions() || object.has_invariant();
         if (object == Object::Register || has_nodes) && workload.script.is_none() {
@@ -419,7 +420,7 @@ impl Prechecked {
                 LoadedHistory::of_registers(run.history, RegisterOptions::default())
             }
             _ => {
-                let mut recorded = objects::recorded(object, &mut run);
+                let mut recorded = objects::recorded(workload, &mut run);
                 if matches!(object, Object::Queue | Object::Log) && end.ending.is_open() {
                     recorded.forget_final_reads();
                 }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use std::sync::Arc;
+
 use quorate_checker::model::first_failure;
 use quorate_checker::{Cancel, Datum, HistoryOptions, LoadedHistory, Object as Checked, Outcome};
 use quorate_harness::client::Action;
@@ -10,6 +12,8 @@ use quorate_harness::protocol::Object;
 use quorate_workload::{Symptom, Symptoms};
 
 use super::evidence::{Evidence, faults};
+use quorate_workload::Workload;
+
 use crate::own_model::ModelCommand;
 use crate::runner::Run;
 
@@ -23,23 +27,29 @@ pub fn read_as(object: Object) -> HistoryOptions {
     object.kind().reading()
 }
 
-/// The same for the object of a workload that the user has asked to run.
-pub fn judged_as(object: Object) -> HistoryOptions {
-    let Object::Own(own) = object else { return read_as(object) };
-    HistoryOptions { program: Some(ModelCommand::program(&own.model)), ..read_as(object) }
+/// The program of the model, if clients use an object of the user's.
+fn model(workload: &Workload) -> Option<Arc<ModelCommand>> {
+    let Object::Own(own) = workload.clients.registers.object else { return None };
+    let secrets = workload.real().map_or_default(|real| real.spec.secrets.clone());
+    Some(ModelCommand::with_secrets(&own.model, secrets))
 }
 
 /// Fails if the model of an object cannot answer for each of its operations.
-pub(crate) fn try_model(object: Object, cancel: Cancel) -> anyhow::Result<()> {
-    let Object::Own(own) = object else { return Ok(()) };
-    let failure = first_failure(ModelCommand::program(&own.model), own.samples(), cancel);
+pub(crate) fn try_model(workload: &Workload, cancel: Cancel) -> anyhow::Result<()> {
+    let (Object::Own(own), Some(model)) = (workload.clients.registers.object, model(workload))
+    else {
+        return Ok(());
+    };
+    let failure = first_failure(model, own.samples(), cancel);
     failure.map_or(Ok(()), |gap| anyhow::bail!("[server.objects.{}]: {gap}", own.name))
 }
 
 /// The history to check.
-pub(super) fn recorded(object: Object, run: &mut Run) -> LoadedHistory {
+pub(super) fn recorded(workload: &Workload, run: &mut Run) -> LoadedHistory {
     let events = std::mem::take(&mut run.events).into_iter().map(Ok);
-    LoadedHistory::read(events, &judged_as(object)).expect("recorded histories are valid")
+    let mut reading = read_as(workload.clients.registers.object);
+    reading.program = model(workload).map(|model| model as _);
+    LoadedHistory::read(events, &reading).expect("recorded histories are valid")
 }
 
 /// What a run tested, without `vacuous`, and when the last successful read, dequeue or poll began.

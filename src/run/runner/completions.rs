@@ -25,6 +25,8 @@ pub(super) struct Completed {
     pub(super) kind: EventKind,
     /// Whether the state of its object did not allow it. That shows the state, like a read.
     is_rejected: bool,
+    /// Whether that rejection shows that the store takes writes, so that it ends a downtime.
+    pub(super) is_correct_refusal: bool,
 }
 
 impl Completed {
@@ -115,7 +117,19 @@ impl<W: AnyWorld> Runner<'_, W> {
         }
         let is_rejected =
             matches!(response, Response::Differs(_)) || *response == Response::REJECTED;
-        let completed = Completed { worker, operation, node, begun, now, kind, is_rejected };
+        let (_, may_write) = operation.action.reads_and_writes();
+        let is_correct_refusal =
+            may_write && self.evidence.refusals.add(operation.key, response, kind == EventKind::Ok);
+        let completed = Completed {
+            worker,
+            operation,
+            node,
+            begun,
+            now,
+            kind,
+            is_rejected,
+            is_correct_refusal,
+        };
         self.evidence.note_completion(&completed, response);
         if kind != EventKind::Fail || is_rejected {
             self.faults.meet(begun, now);

@@ -9,6 +9,7 @@ use quorate_workload::Workload;
 use super::acknowledged::Acknowledged;
 use super::awaited::Awaited;
 use super::completions::Completed;
+use super::refusals::Refusals;
 use super::versions::Versions;
 use super::written_once::WrittenOnce;
 use crate::evidence::StoreEvidence;
@@ -27,6 +28,7 @@ pub(super) struct Evidence {
     /// The objects that clients have used.
     pub(super) keys: BTreeSet<Key>,
     pub(super) versions: Versions,
+    pub(super) refusals: Refusals,
     /// An object of which a node said in the final reads that its table or stream does not exist.
     pub(super) denied: Option<Key>,
     /// These three are `None` unless the run looks for lost writes in their way.
@@ -46,6 +48,7 @@ impl Evidence {
             served: NodeSet::EMPTY,
             keys: BTreeSet::new(),
             versions: Versions::default(),
+            refusals: Refusals::new(workload),
             denied: None,
             written_once: WrittenOnce::new(workload),
             acknowledged: Acknowledged::new(workload),
@@ -73,8 +76,8 @@ impl Evidence {
         let Completed { worker, operation, node, begun, now, kind, .. } = *completed;
         let (reads, changes) = completed.reads_and_changes();
         self.timing.service.add(begun, node, (reads, changes), completed.is_answered());
-        if changes {
-            self.timing.service.add_write(&(begun..now), completed.is_ok());
+        if changes || completed.is_correct_refusal {
+            self.timing.service.add_write(&(begun..now), completed.is_answered());
         }
         if let Some(once) = &mut self.written_once {
             once.complete(worker, operation.action, completed.is_ok());

@@ -7,6 +7,7 @@ use std::path::Path;
 use quorate_databases::cluster::own_server::Additions;
 use quorate_nodes::hosts::{LOGS, file_name};
 use quorate_nodes::world::TIMED_KILL;
+use quorate_platform::mask::Mask;
 use quorate_platform::process::without_colours;
 use quorate_workload::Workload;
 
@@ -37,11 +38,12 @@ fn forbidden_lines(workload: &Workload, dir: &Path) -> (Vec<ForbiddenLine>, Opti
     else {
         return (Vec::new(), None);
     };
+    let mask = &workload.mask();
     let (mut found, mut problem) = (BTreeMap::new(), None);
     for id in 0..workload.config.n {
         let node = file_name(&workload.node_names, id);
         let searched = try_lines(&dir.join(LOGS).join(format!("{node}.log")))
-            .and_then(|log| search(&server.additions, &node, log, &mut found));
+            .and_then(|log| search(&server.additions, mask, &node, log, &mut found));
         if let Err(error) = searched {
             problem = Some(format!("the log of {node} cannot be read: {error}"));
         }
@@ -52,22 +54,24 @@ fn forbidden_lines(workload: &Workload, dir: &Path) -> (Vec<ForbiddenLine>, Opti
 /// Adds the matches in one log to `found`, which has the first one of each pattern, by its place.
 fn search(
     additions: &Additions,
+    mask: &Mask,
     node: &str,
     log: impl Iterator<Item = io::Result<String>>,
     found: &mut BTreeMap<usize, ForbiddenLine>,
 ) -> io::Result<()> {
     let mut recent = VecDeque::new();
     for (number, raw) in (1..).zip(log) {
-        let raw = raw?;
-        let line = without_colours(&raw);
+        let raw = mask.restore(&raw?).into_owned();
+        let said = without_colours(&raw);
+        let line = mask.text(&said);
         for first in
             found.values_mut().filter(|first| first.node == node && number <= first.number + AFTER)
         {
             first.context.push(format!("  {}", fit_line(&line)));
         }
         // In raw data, an escape byte may seem to make a code of the text after it.
-        let mut matches: BTreeMap<usize, &str> = additions.forbidding(&line).collect();
-        matches.extend((raw != line).then(|| additions.forbidding(&raw)).into_iter().flatten());
+        let mut matches: BTreeMap<usize, &str> = additions.forbidding(&said).collect();
+        matches.extend((raw != said).then(|| additions.forbidding(&raw)).into_iter().flatten());
         // That line is Quorate's own.
         for (place, pattern) in matches.into_iter().filter(|_| !line.ends_with(TIMED_KILL)) {
             let first = || {
@@ -116,7 +120,14 @@ mod tests {
                 BTreeMap::new(),
                 log.iter().map(|(line, _)| Ok(line.replace("lost", "\x1b[31mlost\x1b[0m"))),
             );
-            search(&workload.own_server().unwrap().additions, "n1", lines, &mut found).unwrap();
+            search(
+                &workload.own_server().unwrap().additions,
+                &Mask::default(),
+                "n1",
+                lines,
+                &mut found,
+            )
+            .unwrap();
             for pattern in 0..2 {
                 let matches: Vec<usize> =
                     (0..log.len()).filter(|line| log[*line].1 == Some(pattern)).collect();

@@ -12,6 +12,7 @@
 //! | `runbook`, `operator`, `load`, `simulated` | drive a runner in other ways than [`Runner::run`] |
 
 mod acknowledged;
+mod as_said;
 pub(crate) mod assignment;
 mod awaited;
 pub mod bounds;
@@ -32,6 +33,7 @@ mod own_rule;
 mod phase;
 mod reached;
 mod real;
+mod refusals;
 mod repeated_errors;
 mod replicas;
 mod runbook;

@@ -10,11 +10,14 @@ use quorate_databases::cluster::own_server::OwnRule;
 use quorate_databases::cluster::secrets::Secrets;
 use quorate_nodes::hosts::LOGS;
 use quorate_nodes::world::RunPaths;
+use quorate_platform::mask::Mask;
+use quorate_platform::os::unnamed_file;
 use quorate_platform::process::{Process, Supervisor};
 use quorate_workload::Workload;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::as_said::{AsSaid, HISTORY};
 use super::start::Run;
 use crate::evidence::RuleAnswer;
 use crate::support::fit::fit_line;
@@ -63,7 +66,7 @@ impl Run {
             let ended = run(rule, &variables, &real.spec.secrets, paths)
                 .unwrap_or_else(|error| Err(format!("cannot run: {error}")));
             let answer = ended.and_then(|(status, printed)| {
-                answer(status, &printed, lines(&dir.join("history.jsonl")))
+                answer(status, &printed, real.spec.secrets.mask(), lines(&dir.join(HISTORY)))
             });
             answer.unwrap_or_else(|problem| {
                 RuleAnswer::Unknown(format!("the command of the rule {problem}"))
@@ -83,32 +86,41 @@ fn run(
     let log = dir.join(RULE_LOG);
     let mut command = Command::new("sh");
     command.args(["-c", &rule.command]).envs(variables.iter().cloned()).envs(secrets.variables());
-    command.env("QUORATE_HISTORY", dir.join("history.jsonl")).env("QUORATE_LOGS", dir.join(LOGS));
+    let mask = secrets.mask();
+    let as_said = if mask.is_empty() { None } else { Some(AsSaid::new(&dir, mask)?) };
+    let evidence = as_said.as_ref().map_or(&*dir, AsSaid::path);
+    command.env("QUORATE_HISTORY", evidence.join(HISTORY)).env("QUORATE_LOGS", evidence.join(LOGS));
     // The supervisor ends all that the command has started, also if Quorate is killed.
     let mut command = Supervisor::new(program).command(&command);
     command.stdin(Stdio::null()).stdout(output.try_clone()?);
-    let mut process = Process::start_supervised(command, &log)?;
+    // Its errors only reach the log once they have no secrets.
+    let (_errors, errors_path) = unnamed_file()?;
+    let mut process = Process::start_supervised(command, &errors_path)?;
     let begun = Instant::now();
-    let status = loop {
+    let ended = loop {
         match process.ended() {
-            Some(status) => break status,
-            None if cancel.is_requested() => return Ok(Err("was interrupted".to_owned())),
+            Some(status) => break Ok(status),
+            None if cancel.is_requested() => break Err("was interrupted".to_owned()),
             None if begun.elapsed() > rule.timeout => {
-                return Ok(Err(format!(
+                break Err(format!(
                     "did not end within {:?}; raise `timeout` in [server.rule]",
                     rule.timeout
-                )));
+                ));
             }
             None => std::thread::sleep(POLL),
         }
     };
-    let (mut printed, mut errors) = (Vec::new(), fs::read(&log)?);
+    let (mut printed, errors) = (Vec::new(), fs::read(&errors_path)?);
     output.rewind().and_then(|()| output.read_to_end(&mut printed))?;
-    secrets.mask().overwrite(&mut printed);
-    secrets.mask().overwrite(&mut errors);
-    fs::write(&log, [&errors[..], &printed].concat())?;
-    let [printed, errors] =
-        [printed, errors].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let mut logged = [&errors[..], &printed].concat();
+    mask.overwrite(&mut logged);
+    fs::write(&log, logged)?;
+    let status = match ended {
+        Ok(status) => status,
+        Err(why) => return Ok(Err(why)),
+    };
+    let printed = String::from_utf8_lossy(&printed).into_owned();
+    let errors = mask.text(&String::from_utf8_lossy(&errors));
     if !status.success() && last_line(&printed).is_empty() {
         return Ok(Err(format!(
             "failed ({status}); {RULE_LOG} ends with `{}`",
@@ -126,17 +138,22 @@ fn last_line(text: &str) -> &str {
 fn answer(
     status: ExitStatus,
     printed: &str,
+    mask: &Mask,
     history: impl Iterator<Item = String>,
 ) -> Result<RuleAnswer, String> {
     let line = last_line(printed);
     let parsed = serde_json::from_str(printed).or_else(|_| serde_json::from_str(line));
     let Ok(Printed { verdict, reason, operations, name }) = parsed else {
-        let what =
-            if line.is_empty() { "nothing".to_owned() } else { format!("`{}`", fit_line(line)) };
+        let what = if line.is_empty() {
+            "nothing".to_owned()
+        } else {
+            format!("`{}`", fit_line(&mask.text(line)))
+        };
         let how = if status.success() { String::new() } else { format!(", and failed ({status})") };
         return Err(format!("printed {what}{how}; expected {FORM}"));
     };
-    let reason = reason.map_or_default(|reason| fit_line(reason.trim().trim_end_matches('.')));
+    let reason =
+        reason.map_or_default(|reason| fit_line(mask.text(&reason).trim().trim_end_matches('.')));
     // Many checkers exit with an error if they find a violation.
     match verdict {
         Verdict::Valid if !status.success() => {
@@ -145,7 +162,7 @@ fn answer(
         Verdict::Valid => Ok(RuleAnswer::Valid(reason)),
         Verdict::Invalid => {
             let cited = cited(&operations.unwrap_or_default(), history)?;
-            Ok(RuleAnswer::Invalid { reason, cited, name })
+            Ok(RuleAnswer::Invalid { reason, cited, name: name.map(|name| mask.text(&name)) })
         }
         Verdict::Unknown if reason.is_empty() => {
             Ok(RuleAnswer::Unknown("the rule could not decide".to_owned()))
@@ -233,6 +250,7 @@ mod tests {
             let answer = answer(
                 ExitStatus::from_raw(code),
                 &format!("checking\n{}\n", &whole[..end]),
+                &Mask::default(),
                 history(),
             );
             assert_eq!(
@@ -250,6 +268,7 @@ mod tests {
             answer(
                 ExitStatus::from_raw(1 << 8),
                 &format!(r#"{{"verdict": "invalid", "operations": {indices}}}"#),
+                &Mask::default(),
                 history(),
             )
         };

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorate_databases::cluster::own_server::LinePattern;
 use quorate_databases::cluster::own_server::{
     Additions, MustReach, OwnRule, SharedService, command_of,
 };
+use quorate_databases::cluster::secrets::{Secrets, Syntax};
 use quorate_databases::cluster::spec::ClusterSpec;
 use quorate_databases::own_server::functions;
 use quorate_harness::client::Action;
@@ -40,14 +42,14 @@ pub(super) fn read(
     commands: &mut Commands,
 ) -> Resolved<Additions> {
     let mut additions = Additions {
-        forbidden_logs: forbidden_logs(file)?,
+        forbidden_logs: forbidden_logs(file, &spec.secrets)?,
         rule: rule(file, spec)?,
         redelivery: redelivery(file)?,
         ..Additions::default()
     };
     read_faults(file, &mut additions, commands)?;
     read_services(file, &mut additions, commands)?;
-    additions.must_reach = must_reach(file, &additions.faults)?;
+    additions.must_reach = must_reach(file, &additions.faults, &spec.secrets)?;
     Ok(additions)
 }
 
@@ -169,23 +171,26 @@ fn read_services(file: &File, additions: &mut Additions, commands: &mut Commands
     Ok(())
 }
 
-fn forbidden_logs(file: &File) -> Resolved<Vec<Regex>> {
+fn forbidden_logs(file: &File, secrets: &Secrets) -> Resolved<Vec<LinePattern>> {
     const FIELD: &str = "forbidden_logs";
     const FORM: &str = "regular expressions, such as [\"panicked\", \"assertion .* failed\"]";
     let given = file.get_or("server.forbidden_logs", toml::Value::Array(Vec::new()))?;
     let all: Vec<String> =
         typed(&given).map_err(|_| wrong(file, FIELD, format!("found {given}; expected {FORM}")))?;
     all.iter()
-        .map(|text| pattern(text, FORM).map_err(|problem| wrong(file, FIELD, problem)))
+        .map(|text| pattern(text, FORM, secrets).map_err(|problem| wrong(file, FIELD, problem)))
         .collect()
 }
 
-fn pattern(text: &str, form: &str) -> Result<Regex, String> {
-    match Regex::new(text) {
+/// A stored workload has a variable wherever a pattern had a secret.
+fn pattern(text: &str, form: &str, secrets: &Secrets) -> Result<LinePattern, String> {
+    let shown = secrets.mask().text(&secrets.without_literals(text, Syntax::Template));
+    // A variable without a value stays as text. No run starts then.
+    match Regex::new(&secrets.filled(text).replace("${QUORATE_", "\\$\\{QUORATE_")) {
         Ok(pattern) if pattern.is_match("") => {
             Err(format!("\"{text}\" matches an empty line; expected {form}"))
         }
-        Ok(pattern) => Ok(pattern),
+        Ok(regex) => Ok(LinePattern { regex, shown }),
         Err(error) => {
             let error = error.to_string();
             let why = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
@@ -197,7 +202,11 @@ fn pattern(text: &str, form: &str) -> Result<Regex, String> {
     }
 }
 
-fn must_reach(file: &File, own_faults: &[&'static FaultKind]) -> Resolved<Vec<MustReach>> {
+fn must_reach(
+    file: &File,
+    own_faults: &[&'static FaultKind],
+    secrets: &Secrets,
+) -> Resolved<Vec<MustReach>> {
     #[derive(Deserialize)]
     #[serde(untagged, deny_unknown_fields, expecting = "expected a text, or a table with `log`")]
     enum Raw {
@@ -216,7 +225,11 @@ fn must_reach(file: &File, own_faults: &[&'static FaultKind]) -> Resolved<Vec<Mu
             after.map(|kind| if kind == "kill" { FaultKind::CRASH.name.into() } else { kind });
         let after =
             after.map(|kind| named(&kind, &kinds, |name| name)).transpose().map_err(wrong)?;
-        Ok(MustReach { name, log: pattern(&log, "a regular expression").map_err(wrong)?, after })
+        Ok(MustReach {
+            name,
+            log: pattern(&log, "a regular expression", secrets).map_err(wrong)?,
+            after,
+        })
     };
     tables(file, "must_reach", REACH_FORM)?.into_iter().map(read).collect()
 }

@@ -307,7 +307,9 @@ fn checked(
     let templates = templates(&raw, spec, &variables, own_operations)?;
     let listed = |name: &str, given: Option<Vec<toml::Value>>, usual: &[u32]| match given {
         None => Ok(usual.iter().copied().map(ResponsePattern::Code).collect()),
-        Some(given) => patterns(given).map_err(|problem| format!("`{name}`: {problem}")),
+        Some(given) => {
+            patterns(given, &spec.secrets).map_err(|problem| format!("`{name}`: {problem}"))
+        }
     };
     if raw.value.as_ref().is_some_and(|pointer| !pointer.starts_with('/')) {
         return Err("`value`: expected a JSON pointer, such as \"/value\" or \"/results/0/$KEY\""
@@ -338,6 +340,7 @@ fn checked(
         ok: listed("ok", Some(raw.ok), &[])?,
         missing: listed("missing", raw.missing, &[404])?,
         differs: listed("differs", raw.differs, &[412])?,
+        lists_rejections: raw.rejected.is_some(),
         rejected: listed("rejected", raw.rejected, &[409])?,
         redirects,
     })

@@ -71,8 +71,8 @@ pub(crate) fn read(
                 );
                 return Err(wrong(problem));
             }
-            let object =
-                own_object::read(name, given).map_err(|mistake| wrong(mistake.to_string()))?;
+            let object = own_object::read(name, given, &spec.secrets)
+                .map_err(|mistake| wrong(mistake.to_string()))?;
             spec.clients.objects.push((object, BySetting::Fixed(Condition::Linearizable)));
             continue;
         }

@@ -1,9 +1,12 @@
 //! An entry of `server.objects` that declares an object with its operations and its model.
 
+use quorate_databases::cluster::secrets::{Secrets, Syntax, hidden_in};
 use quorate_harness::client::ONLY_ARGUMENT;
 use quorate_harness::protocol::{Argument, Object, OwnFunction, OwnObject, typed};
 use quorate_harness::support::interned;
 use serde::Deserialize;
+
+use super::secrets::remove_from_texts;
 
 pub(super) const FORM: &str =
     "model = \"python3 model.py\" and operations = { add = \"1..9\", list = { reads = true } }";
@@ -51,7 +54,8 @@ pub(super) fn is_declared(given: &toml::Value) -> bool {
     given.get("model").is_some_and(toml::Value::is_str) || given.get("operations").is_some()
 }
 
-pub(super) fn read(name: &str, given: &toml::Value) -> Result<Object, Mistake> {
+/// The object has a mark for each choice that is a secret, and its declaration has a variable.
+pub(super) fn read(name: &str, given: &toml::Value, secrets: &Secrets) -> Result<Object, Mistake> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
     struct Raw {
@@ -65,11 +69,17 @@ pub(super) fn read(name: &str, given: &toml::Value) -> Result<Object, Mistake> {
     if operations.len() > OPERATIONS_MAX {
         return Err(Mistake::TooMany);
     }
-    let (name, whole) = (plain(name, '-')?, format!("{name} = {given}"));
-    let functions: Vec<OwnFunction> =
-        operations.iter().map(|(name, given)| function(name, given)).collect::<Result<_, _>>()?;
+    let name = plain(name, '-')?;
+    let functions: Vec<OwnFunction> = operations
+        .iter()
+        .map(|(name, given)| function(name, given, secrets))
+        .collect::<Result<_, _>>()?;
+    let model = secrets.without_literals(&model, Syntax::Shell);
+    let mut declared = given.as_table().cloned().unwrap_or_default();
+    declared["model"] = model.as_str().into();
+    remove_from_texts(&mut declared["operations"], secrets);
+    let whole = format!("{name} = {declared} {functions:?}");
     let functions = interned::value(&whole, functions);
-    let declared = given.as_table().cloned().unwrap_or_default();
     let object = OwnObject::new((name, model), functions, declared).ok_or(Mistake::OneSided)?;
     Ok(Object::Own(interned::value(&whole, object)))
 }
@@ -83,7 +93,7 @@ fn plain(name: &str, joiner: char) -> Result<&'static str, Mistake> {
     if is_plain { Ok(interned::text(name)) } else { Err(Mistake::Name(name.to_owned(), joiner)) }
 }
 
-fn function(name: &str, given: &toml::Value) -> Result<OwnFunction, Mistake> {
+fn function(name: &str, given: &toml::Value, secrets: &Secrets) -> Result<OwnFunction, Mistake> {
     let only = || toml::Table::from_iter([(ONLY_ARGUMENT.to_owned(), given.clone())]);
     let mut fields = given.as_table().cloned().unwrap_or_else(only);
     let reads = fields.remove("reads").map_or(Ok(false), |reads| typed(&reads));
@@ -95,7 +105,7 @@ fn function(name: &str, given: &toml::Value) -> Result<OwnFunction, Mistake> {
         if given.as_bool() == Some(true) {
             return Err(Mistake::Flag(name.to_owned(), field.clone()));
         }
-        arguments.push((plain(field, '_')?, argument(name, given)?));
+        arguments.push((plain(field, '_')?, argument(name, given, secrets)?));
     }
     if arguments.iter().filter(|(_, argument)| *argument == Argument::Unique).count() > 1 {
         return Err(Mistake::TwoUnique(name.to_owned()));
@@ -103,7 +113,7 @@ fn function(name: &str, given: &toml::Value) -> Result<OwnFunction, Mistake> {
     Ok(OwnFunction { name: plain(name, '-')?, reads: reads.map_err(Mistake::Form)?, arguments })
 }
 
-fn argument(function: &str, given: &toml::Value) -> Result<Argument, Mistake> {
+fn argument(function: &str, given: &toml::Value, secrets: &Secrets) -> Result<Argument, Mistake> {
     // Templates put a choice into paths and bodies as it is.
     let is_word = |text: &str| {
         !text.is_empty()
@@ -112,7 +122,9 @@ fn argument(function: &str, given: &toml::Value) -> Result<Argument, Mistake> {
     let choice = |choice: &toml::Value| match choice {
         toml::Value::Integer(number) => Ok((*number).into()),
         toml::Value::Boolean(flag) => Ok((*flag).into()),
-        toml::Value::String(text) if is_word(text) => Ok(text.as_str().into()),
+        toml::Value::String(text) if is_word(text) || text.contains("${QUORATE_") => {
+            Ok(hidden_in(&secrets.filled(text).into(), secrets.mask()).into_owned())
+        }
         other => Err(Mistake::Choice(function.to_owned(), other.clone())),
     };
     let range = |text: &str| {

@@ -132,24 +132,43 @@ fn template(
     Ok(template)
 }
 
-/// Puts variables in the place of the literal secrets that commands and templates among these fields repeat.
+/// Puts variables in the place of the literal secrets that commands, templates and patterns among these fields repeat.
 pub(super) fn remove_literals(fields: &mut toml::Table, commands: &[&str], secrets: &Secrets) {
     const OF_TABLES: [&str; 5] = ["start", "ready", "init", "end", "command"];
+    const PATTERNS: [&str; 4] = ["fail", "info", "forbidden_logs", "must_reach"];
     for (name, value) in fields {
         match value {
             toml::Value::String(text) if commands.contains(&name.as_str()) => {
                 *text = secrets.without_literals(text, Syntax::Shell);
             }
             toml::Value::Table(http) if name == "http" => {
-                for (_, value) in http.iter_mut() {
-                    if let toml::Value::String(text) = value {
-                        *text = secrets.without_literals(text, Syntax::Template);
-                    }
+                // The headers get their variables when they are read.
+                for (_, value) in http.iter_mut().filter(|(name, _)| *name != "headers") {
+                    remove_from_texts(value, secrets);
                 }
             }
+            value if PATTERNS.contains(&name.as_str()) => remove_from_texts(value, secrets),
             toml::Value::Table(inner) => remove_literals(inner, &OF_TABLES, secrets),
             _ => {}
         }
+    }
+}
+
+/// Puts variables in the place of the literal secrets in all texts of a value.
+pub(super) fn remove_from_texts(value: &mut toml::Value, secrets: &Secrets) {
+    match value {
+        toml::Value::String(text) => *text = secrets.without_literals(text, Syntax::Template),
+        toml::Value::Array(items) => {
+            for item in items {
+                remove_from_texts(item, secrets);
+            }
+        }
+        toml::Value::Table(fields) => {
+            for (_, field) in fields.iter_mut() {
+                remove_from_texts(field, secrets);
+            }
+        }
+        _ => {}
     }
 }
 

@@ -261,6 +261,9 @@ fn absorb(row: &mut Row, other: &Row) {
     for (name, count) in &other.reached {
         *own.reached.entry(name.clone()).or_default() += count;
     }
+    for (name, line) in &other.first_reached {
+        own.first_reached.entry(name.clone()).or_insert_with(|| line.clone());
+    }
     for (kind, count) in &other.injected {
         *own.injected.entry(kind.clone()).or_default() += count;
     }

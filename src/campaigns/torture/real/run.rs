@@ -219,6 +219,7 @@ fn finished(
     known.successes = Some(summary.evidence.outcomes.values().map(|outcomes| outcomes.ok).sum());
     known.quorums = checked.evidence.quorums;
     known.reached.clone_from(&checked.evidence.reached);
+    known.first_reached.clone_from(&checked.evidence.first_reached);
     if workload.is_probe() {
         // Its time may have ended before some faults. The power fails before any node is killed.
         known.faults.retain(|kind| {

@@ -13,7 +13,7 @@ pub struct Additions {
     pub services: Vec<SharedService>,
     /// The user's own faults, and then those of the services.
     pub faults: Vec<&'static FaultKind>,
-    pub forbidden_logs: Vec<Regex>,
+    pub forbidden_logs: Vec<LinePattern>,
     pub must_reach: Vec<MustReach>,
     pub rule: Option<OwnRule>,
     /// How long a queue takes to deliver an element again whose delivery has failed.
@@ -32,27 +32,48 @@ pub struct SharedService {
 #[derive(Debug, Clone)]
 pub struct MustReach {
     pub name: &'static str,
-    pub log: Regex,
+    pub log: LinePattern,
     /// The kind of fault that must have begun before the line.
     pub after: Option<&'static str>,
 }
 
 impl MustReach {
     pub fn is_in(&self, line: &str) -> bool {
-        matches(&self.log, line)
+        self.log.matches(line)
     }
 
     /// That it was not reached, as a clause.
     pub fn missed(&self) -> String {
         let after = self.after.map_or_default(|kind| format!(" after a fault of kind {kind}"));
-        format!("{} was never reached: no node logged `{}`{after}", self.name, self.log)
+        format!("{} was never reached: no node logged `{}`{after}", self.name, self.log.shown)
     }
 }
 
-/// A text such as `assert(n > 0)` is rarely meant as a regular expression, so a line that contains a pattern as it stands
-/// matches, too.
-fn matches(pattern: &Regex, line: &str) -> bool {
-    line.contains(pattern.as_str()) || pattern.is_match(line)
+/// A regular expression for the lines of a log.
+#[derive(Debug, Clone)]
+pub struct LinePattern {
+    pub regex: Regex,
+    /// Its text without secrets.
+    pub shown: String,
+}
+
+impl LinePattern {
+    /// A text such as `assert(n > 0)` is rarely meant as a regular expression, so a line that contains a pattern as it stands
+    /// matches, too.
+    fn matches(&self, line: &str) -> bool {
+        line.contains(self.regex.as_str()) || self.regex.is_match(line)
+    }
+
+    /// Whether it has brackets, and a single letter matches it. `[snapshot]` matches every line with an `s` or an `n`.
+    fn is_class_of_letters(&self) -> bool {
+        let mut letters = ('a'..='z').chain('A'..='Z');
+        self.regex.as_str().contains('[')
+            && letters.any(|letter| {
+                [letter.to_string(), format!(" {letter} ")]
+                    .iter()
+                    .any(|line| self.regex.is_match(line))
+            })
+    }
 }
 
 /// A command that judges the history of a run.
@@ -82,7 +103,21 @@ impl Additions {
     pub fn forbidding<'a>(&'a self, line: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
         let patterns = self.forbidden_logs.iter().enumerate();
         patterns
-            .filter(move |(_, pattern)| matches(pattern, line))
-            .map(|(place, pattern)| (place, pattern.as_str()))
+            .filter(move |(_, pattern)| pattern.matches(line))
+            .map(|(place, pattern)| (place, pattern.shown.as_str()))
+    }
+
+    /// Fails for a pattern that almost any line would match. A stored run with one must still open, so only a new run asks this.
+    pub fn check_patterns(&self) -> Result<(), String> {
+        let forbidden = self.forbidden_logs.iter().map(|pattern| ("forbidden_logs", pattern));
+        let required = self.must_reach.iter().map(|line| ("must_reach", &line.log));
+        match forbidden.chain(required).find(|(_, pattern)| pattern.is_class_of_letters()) {
+            Some((field, LinePattern { shown, .. })) => Err(format!(
+                "`{field}` in [server]: \"{shown}\" is a class of letters, and matches every line that has one of them. For \
+                 the text with its brackets, write '{}'",
+                shown.replace('[', "\\[").replace(']', "\\]")
+            )),
+            None => Ok(()),
+        }
     }
 }

@@ -28,6 +28,9 @@ const REDIRECTS_MAX: usize = 3;
 static REDIRECTED: KnownError =
     KnownError::fail("", "redirected", "the node refers the client to another one");
 
+/// The state of a register or a queue refuses no write, so this is no correct refusal, and no service.
+static DECLINED: KnownError = KnownError::fail("", "failed", "the workload lists it as rejected");
+
 pub fn client(cluster: &Arc<Cluster>, api: Arc<HttpApi>) -> AnyClient {
     AnyClient::new(Templated::new(cluster, api))
 }
@@ -89,8 +92,7 @@ impl Templated {
             let server = self.cluster.node(node).endpoint(0);
             let connection = &mut self.connections[usize::from(node)];
             let (answer, headers) = connection.exchange(server, request, body.clone()).await?;
-            // A server may quote the token that it refuses.
-            let said = values.secrets.mask().text(&String::from_utf8_lossy(&answer.body));
+            let said = String::from_utf8_lossy(&answer.body);
             let location = headers.get(LOCATION).and_then(|location| location.to_str().ok());
             // After 303, the request has been carried out.
             let target = if let Some(location) =
@@ -134,7 +136,8 @@ impl Templated {
             Some(found) => self.context = found,
             None if siblings.is_empty() => {}
             None => {
-                return Response::malformed(&format!("{} (no context at `{place}`)", body.trim()));
+                let body = self.cluster.spec().secrets.mask().text(body.trim());
+                return Response::malformed(&format!("{body} (no context at `{place}`)"));
             }
         }
         response
@@ -264,8 +267,10 @@ pub fn meaning(
     status: u16,
     body: &str,
 ) -> Response {
-    let text = format!("{status} {}", body.trim());
-    let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&text));
+    let said = format!("{status} {}", body.trim());
+    // A server may quote the token that it refuses.
+    let text = spec.secrets.mask().text(&said);
+    let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&said));
     let unknown = |text: &str| Response::error(KnownError::UNKNOWN.with_text(text));
     let malformed = |text: &str| match message.returns() {
         Returns::Value if operation.action == Action::Read => Response::malformed(text),
@@ -288,12 +293,16 @@ pub fn meaning(
     // 300 is "Multiple Choices", and 409 is "Conflict".
     let is_success = (200..300).contains(&status)
         || is_read && spec.keeps_siblings() && (status == 300 || status == 409 && has_several());
-    match (operation.action, spec.classified(&text)) {
+    match (operation.action, spec.classified(&said)) {
         (Action::Cas { .. }, _) if is_among(&api.differs) => Response::error(&DIFFERS),
         (_, Some(error)) => Response::Error(error),
         _ if message.may_be_rejected() && is_among(&api.rejected) => Response::REJECTED,
         _ if is_read && is_among(&api.missing) => read(&Json::Null),
         (Action::Delete, _) if is_among(&api.missing) => deleted_nothing(spec),
+        // A read has no effect anyway, and a list of siblings may come with such a status.
+        _ if api.lists_rejections && !is_read && is_among(&api.rejected) => {
+            Response::error(DECLINED.with_text(&text))
+        }
         _ if !is_success => unknown(&text),
         _ if !is_read && !api.ok.is_empty() && !is_among(&api.ok) && message.call.is_some() => {
             unknown(&text)

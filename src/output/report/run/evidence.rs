@@ -40,6 +40,22 @@ pub(in crate::report) fn times_reached(reached: &BTreeMap<String, u64>) -> Strin
     reached.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
+/// Such as "snapshot 12 times, first when n1 logged `took snapshot 7`", for each entry of `must_reach`.
+pub(in crate::report) fn lines_reached(
+    reached: &BTreeMap<String, u64>,
+    first_lines: &BTreeMap<String, String>,
+) -> Vec<String> {
+    let mut all = Vec::new();
+    for (name, count) in reached {
+        let times = times_reached(&BTreeMap::from([(name.clone(), *count)]));
+        all.push(match first_lines.get(name) {
+            Some(line) => format!("{times}, first when {}", fit(line)),
+            None => times,
+        });
+    }
+    all
+}
+
 impl RunReport<'_> {
     pub(super) fn tested(&self, facts: &mut Facts) {
         let Judged { evidence, object, final_reads, headline, .. } = self.result;
@@ -64,7 +80,7 @@ impl RunReport<'_> {
         });
         let seen: Vec<String> = contended(*object, evidence).into_iter().chain(at_end).collect();
         facts.entry(rank, "tested", &seen.join(" "));
-        facts.entry(rank, "reached", &times_reached(&evidence.reached));
+        facts.entries(rank, "reached", &lines_reached(&evidence.reached, &evidence.first_reached));
         self.in_detail(facts);
     }
 

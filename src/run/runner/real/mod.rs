@@ -212,7 +212,8 @@ pub(super) fn note_completion(
             let has_succeeded = classify(&late, &answer).kind == EventKind::Ok;
             seen.add(at..at, late.action.reads_and_writes(), has_succeeded);
         }
-        seen.add(begun..now, completed.reads_and_changes(), is_answered);
+        let (reads, changes) = completed.reads_and_changes();
+        seen.add(begun..now, (reads, changes || completed.is_correct_refusal), is_answered);
     }
     if let Some(outages) = &mut checks.outages {
         outages.add(node, writes, now, is_answered);
