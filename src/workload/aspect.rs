@@ -33,6 +33,9 @@ impl Aspect {
         Self::Time,
     ];
 
+    /// The aspects that say how clients read and write.
+    pub const MODES: [Self; 3] = [Self::Read, Self::Write, Self::Isolation];
+
     /// The name used in workload files.
     pub(crate) fn name(self) -> &'static str {
         match self {

@@ -148,9 +148,8 @@ impl File {
             real.choose(nearest.unwrap_or_default());
         }
         // So it does with the setting that a campaign has drawn to make writes durable.
-        if let Some(real) = target
-            .real_mut()
-            .filter(|_| varied.contains(&Aspect::Settings) && other.own_server().is_none())
+        if let Some(real) =
+            target.real_mut().filter(|_| varied.contains(&Aspect::Settings) && other.draws_modes())
         {
             let own: toml::Table =
                 self.get_or("system.settings", toml::Table::new()).unwrap_or_default();

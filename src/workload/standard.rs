@@ -4,7 +4,6 @@ use std::path::Path;
 
 use quorate_harness::support::time::{Nanos, exact_duration};
 
-use super::Aspect;
 use super::file::{File, Place};
 
 const STANDARD: &str = r#"
@@ -42,12 +41,9 @@ impl File {
         self.place(name).is_some()
     }
 
-    /// Whether each run of a campaign draws how its clients read or write.
-    pub fn varies_modes(&self) -> bool {
-        let modes =
-            [Aspect::Object, Aspect::Read, Aspect::Write, Aspect::Isolation].map(Aspect::name);
-        self.get_or("system.vary", Vec::<String>::new())
-            .is_ok_and(|varied| varied.iter().any(|name| modes.contains(&name.as_str())))
+    /// Whether the file or an option gives a real system a mode or a setting.
+    pub fn has_mode_or_setting(&self) -> bool {
+        self.first(["system.read", "system.write", "system.isolation", "system.settings"]).is_some()
     }
 
     /// Whether the workload has a nemesis or a runbook.

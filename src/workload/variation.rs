@@ -31,6 +31,54 @@ impl Workload {
         }
     }
 
+    /// Whether the runs of a campaign draw their modes. Only then does the campaign choose the [durable
+    /// setting](Self::durable_setting). Otherwise, the user's cluster is under test.
+    pub fn draws_modes(&self) -> bool {
+        self.own_server().is_none() && Aspect::MODES.iter().any(|mode| self.varied.contains(mode))
+    }
+
+    /// The setting with which its servers keep more writes than by the vendor's default, unless the workload has that one.
+    pub fn durable_setting(&self) -> Option<(&'static str, String)> {
+        let real = self.real().filter(|real| real.spec.server.is_none())?;
+        let (name, value) = real.system.lifecycle?.durable_setting(
+            real.modes,
+            real.spec(),
+            self.config.n.into(),
+        )?;
+        (!real.spec.settings.contains_key(name)).then_some((name, value))
+    }
+
+    /// Gives its servers that setting.
+    pub fn use_durable_setting(&mut self) {
+        if let Some((name, value)) = self.durable_setting()
+            && let Some(real) = self.target.real_mut()
+        {
+            real.spec_mut().settings.insert(name.to_owned(), value);
+        }
+    }
+
+    /// A run for each pair of modes that a campaign can draw.
+    pub fn with_each_mode(&self) -> Vec<Self> {
+        let Some(real) = self.real() else { return Vec::new() };
+        let facts = real.system.facts();
+        let mut all = Vec::new();
+        for read in facts.reads.iter().map(|mode| mode.name) {
+            for write in facts.writes.iter().map(|mode| mode.name) {
+                let may_read = read == real.modes.read || self.varied.contains(&Aspect::Read);
+                let may_write = write == real.modes.write || self.varied.contains(&Aspect::Write);
+                let mut run = Self { varied: BTreeSet::new(), ..self.clone() };
+                if let Some(real) = run.target.real_mut() {
+                    real.modes.read = read;
+                    real.modes.write = write;
+                }
+                if may_read && may_write && run.check().is_ok() {
+                    all.push(run);
+                }
+            }
+        }
+        all
+    }
+
     /// Gives a cluster that Quorate starts the nodes `n1`, `n2` and so on.
     pub fn resize(&mut self, count: u16) -> Result<(), Conflict> {
         let majority = count / 2 + 1;

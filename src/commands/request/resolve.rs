@@ -31,6 +31,8 @@ pub struct Resolved {
     pub seed: Option<Seed>,
     /// What neither its file nor an option has set, if Quorate starts a real system.
     pub open: BTreeSet<Aspect>,
+    /// Whether its file or an option gives such a system a mode or a setting.
+    pub has_mode_or_setting: bool,
 }
 
 impl Request {
@@ -232,6 +234,7 @@ impl Request {
                 clients_in,
                 seed: file.seed(),
                 open,
+                has_mode_or_setting: starts_deployment || file.has_mode_or_setting(),
             },
             file,
         ))

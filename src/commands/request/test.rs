@@ -24,7 +24,11 @@ use crate::request::wanted::{as_options, waiver};
 impl Request {
     /// Its workload for `run` and `torture`, which hold it to the default requirement unless something replaces that.
     pub fn test(&self, world: Option<WorldKind>) -> Result<Resolved> {
-        let mut resolved = self.resolve(world)?;
+        self.hold_to_requirement(self.resolve(world)?)
+    }
+
+    /// Finds what the settings miss of that requirement, and lets the run look for a violation of it.
+    pub(crate) fn hold_to_requirement(&self, mut resolved: Resolved) -> Result<Resolved> {
         if self.wanted.has_limit() {
             warn("a test checks no limit on latency or stale reads; `quorate compare` does");
         }
@@ -87,7 +91,7 @@ impl Resolved {
         Ok(())
     }
 
-    fn deployment(&self) -> Result<Deployment> {
+    pub(crate) fn deployment(&self) -> Result<Deployment> {
         match &self.cluster {
             Some(options) => {
                 options.clone().at_start_of(&self.workload).deployment().map_err(Error::msg)

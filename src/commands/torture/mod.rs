@@ -1,6 +1,7 @@
 //! `quorate torture`: many runs of one or more requests.
 
 mod outline;
+mod requirement;
 mod seeds;
 mod store;
 mod trials;
@@ -22,11 +23,11 @@ use quorate_campaigns::torture::{
 use quorate_harness::support::escape::file_name;
 use quorate_harness::support::rng::Seed;
 use quorate_harness::support::time::{Nanos, SECOND};
-use quorate_output::report::detection_power;
+use quorate_output::report::{detection_power, entry};
 use quorate_run::runner::bounds::ensure_runbook_ends;
 use quorate_run::support::extra;
 use quorate_run::support::shard::Shard;
-use quorate_workload::{Aspect, Caveats, Expectation, File, Target, Workload};
+use quorate_workload::{Aspect, Caveats, Target, Workload};
 
 use crate::files::CiFiles;
 use crate::interrupt::Interrupt;
@@ -69,14 +70,9 @@ pub struct Torture {
 }
 
 impl Torture {
-    /// The test of a request. The default campaign of real servers tries all their modes, so it holds each to its own guarantee.
     fn test(request: &Request) -> Result<Resolved> {
         let file = request.file.as_ref().map(|file| &file.content);
-        let tries_modes = file.map_or(request.cluster.system.is_some(), File::varies_modes);
-        let mut test = if tries_modes { request.resolve(None)? } else { request.test(None)? };
-        if tries_modes {
-            test.ensure_requirements_for_clients()?;
-        }
+        let mut test = requirement::test(request)?;
         let workload = &mut test.workload;
         let has_expectation =
             request.expect.is_some() || file.is_some_and(|file| file.has("expect"));
@@ -129,22 +125,20 @@ impl Torture {
         })
     }
 
-    /// A workload for a campaign. Without a file, each mode of a real database must keep its guarantee, and
-    /// whatever no option has set varies. So does whatever the file of a server of the user leaves open.
+    /// A workload for a campaign. Without a file, whatever no option has set for a real database varies. So does
+    /// whatever the file of a server of the user leaves open.
     fn varied(&self, request: &Request, test: &Resolved) -> (Workload, Origin) {
         let path = request.file.as_ref().map(|file| file.path.as_path());
         let (mut workload, mut open) = (test.workload.clone(), test.open.clone());
         open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
         if path.is_none() && matches!(&workload.target, Target::Installed(_)) {
             workload.vary(open.clone());
-            if request.expect.is_none() {
-                workload.expect = Expectation::Promise;
-            }
         }
         if workload.own_server().is_some() && workload.varied.is_empty() {
             workload.vary(open);
         }
-        let origin = Origin::of(&mut workload, path);
+        let mut origin = Origin::of(&mut workload, path);
+        origin.caveats.assumes.extend(requirement::durable_settings(test, &workload));
         if !request.is_model() && workload.like.is_none() || workload.runbook().is_some() {
             return (workload, origin);
         }
@@ -235,12 +229,16 @@ impl Torture {
         print: &dyn Fn(&str) -> io::Result<()>,
     ) -> Result<()> {
         let plan = self.plan(self.workloads(tests).0)?;
-        for mut workload in plan.workloads.clone() {
+        for (mut workload, test) in plan.workloads.clone().into_iter().zip(tests) {
             workload.clients.time_limit = self.run_time.unwrap_or(workload.clients.time_limit);
             if workload.existing().is_some() {
                 dry_run(&workload, most_runs(self, &plan, &workload), print)?;
             } else {
-                print(&outline::text(&plan, &workload, self.time, &self.choices(""))?)?;
+                let mut text = outline::text(&plan, &workload, self.time, &self.choices(""))?;
+                if let Some(settings) = requirement::durable_settings(test, &workload) {
+                    entry(&mut text, "assumes", &settings);
+                }
+                print(&text)?;
             }
         }
         Ok(())

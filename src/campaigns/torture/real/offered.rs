@@ -70,27 +70,16 @@ pub(crate) fn strongest_variant(base: &Workload) -> Workload {
     if base.varied.contains(&Aspect::Faults) {
         main.nemesis.clear();
     }
-    let Some(real) = base.real().filter(|_| base.own_server().is_none()) else { return main };
-    let (facts, own) = (real.system.facts(), real.modes);
-    let mut strongest = main.clone();
+    if base.own_server().is_some() {
+        return main;
+    }
     let rank =
         |variant: &Workload| (variant.promise().condition, !variant.durability().may_lose_writes());
-    for read in facts
-        .reads
-        .iter()
-        .filter(|mode| base.varied.contains(&Aspect::Read) || mode.name == own.read)
-    {
-        for write in facts
-            .writes
-            .iter()
-            .filter(|mode| base.varied.contains(&Aspect::Write) || mode.name == own.write)
-        {
-            if let Some(real) = main.target.real_mut() {
-                (real.modes.read, real.modes.write) = (read.name, write.name);
-            }
-            if main.check().is_ok() && rank(&main) > rank(&strongest) {
-                strongest = main.clone();
-            }
+    let mut strongest = main.clone();
+    main.varied.clone_from(&base.varied);
+    for variant in main.with_each_mode() {
+        if rank(&variant) > rank(&strongest) {
+            strongest = variant;
         }
     }
     strongest

@@ -378,12 +378,8 @@ impl<'a> Swarm<'a> {
             return;
         }
         // The stronger a guarantee is, the more bugs break it.
-        let (nodes, real) = (variant.config.n.into(), cluster(variant));
-        let own = real.system.lifecycle.filter(|_| real.spec().server.is_none());
-        if let Some((name, value)) =
-            own.and_then(|it| it.durable_setting(real.modes, real.spec(), nodes))
-        {
-            real.spec_mut().settings.entry(name.to_owned()).or_insert(value);
+        if self.base.draws_modes() {
+            variant.use_durable_setting();
         }
         let mut drawn = (activity.settings)(self.internals).to_vec();
         if rng.random_ratio(activity.strained, 8) {
