@@ -168,11 +168,38 @@ fn each_object_of_transactions_has_the_initial_values() {
              {{\"process\":0,\"type\":\"ok\",\"f\":\"txn\",\"key\":{completed},\"value\":[[\"r\",\"x\",5]]}}\n"
         )
     };
-    for history in [read(1, 1), read(1, 1) + &read(2, 2)] {
+    for history in [read(1, 1), read(1, 1) + &read(2, 2) + &read(2, 2)] {
         shell.write("h.jsonl", history);
         shell.quorate(r#"check h.jsonl --initial {"x":6}"#).ends(1);
         shell.quorate(r#"check h.jsonl --initial {"x":5}"#).ends(0);
     }
     shell.write("h.jsonl", read(1, 2));
     assert!(shell.quorate("check h.jsonl").ends(254).err.contains("the key of the invocation"));
+}
+
+#[test]
+fn a_key_that_may_name_no_object_accuses_nobody() {
+    let shell = Shell::new();
+    for (keys, code, said) in [
+        (["7", "7", "7"], 0, "Strict serializable"),
+        (["7", "7", "8"], 1, "share no data"),
+        (["7", "8", "9"], 2, "no two transactions have the same `key`"),
+        (["7", "7", "null"], 2, "only some transactions have a `key`"),
+        (["null", "7", "7"], 2, "only some transactions have a `key`"),
+    ] {
+        let steps = [r#"["append",0,1]"#, r#"["append",0,2]"#, r#"["r",0,[1,2]]"#];
+        let mut history = String::new();
+        for (key, step) in keys.into_iter().zip(steps) {
+            for (kind, step) in [("invoke", step.replace("[1,2]", "null")), ("ok", step.to_owned())]
+            {
+                history += &format!(
+                    r#"{{"process":0,"type":"{kind}","f":"txn","key":{key},"value":[{step}]}}"#
+                );
+                history.push('\n');
+            }
+        }
+        shell.write("h.jsonl", history);
+        let called = shell.quorate("check h.jsonl").ends(code);
+        assert!(called.flat().contains(said), "{keys:?}: {called:?}");
+    }
 }

@@ -221,7 +221,7 @@ impl LoadedHistory {
         recorded.has_sessions = !overlaps;
         let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";
         let (gaps, doubts) = inspector.findings();
-        recorded.doubts = doubts;
+        recorded.doubts.extend(doubts);
         recorded.doubts.extend(inspector.doubt_of_plain_lock().filter(|_| object == Object::Mutex));
         recorded
             .add_gaps(gaps.into_iter().chain(has_tokens.then(|| Gap::Untested(tokens.to_owned()))));
@@ -396,11 +396,13 @@ impl LoadedHistory {
         };
         let mut builder = TransactionBuilder::new(kind, has_invocations, reading);
         for_each(batches, &mut |entry| builder.push(entry))?;
-        let notes = builder.successors().into_iter().collect();
+        let successors = builder.successors();
         let mut history = match &mut workload {
             Workload::Lists => builder.finish(&mut Vec::new()),
             Workload::Registers(registers) => builder.finish(&mut registers.initial),
         }?;
+        let notes = successors.into_iter().chain(history.objects.note()).collect();
+        let doubt = history.objects.doubt(history.transactions.len()).map(Gap::Misread);
         let incomplete = history.incomplete.take().map(Gap::Untested);
         let read = Read {
             event_count: history.event_count,
@@ -412,6 +414,7 @@ impl LoadedHistory {
         let transactions = Transactions::new(history, workload, reading.allow_internal_anomalies);
         let mut loaded = Self::new(object, read, Box::new(transactions));
         loaded.gaps.splice(..0, incomplete);
+        loaded.doubts.extend(doubt);
         loaded.caveat = loaded.gaps.first().map(Caveat::from);
         Ok(loaded)
     }

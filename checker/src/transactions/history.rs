@@ -76,7 +76,7 @@ pub(crate) struct TransactionHistory {
     pub(super) elements: Vec<ValueId>,
     /// The predicate reads of each committed transaction, while the history is being read.
     pub(super) predicate_reads: FxHashMap<u32, Vec<PredicateRead>>,
-    pub(super) objects: Objects,
+    pub(crate) objects: Objects,
 }
 
 impl TransactionHistory {

@@ -2,13 +2,15 @@
 //!
 //! So in a history with several objects, the step on key 0 in a transaction of the object 7 is a step on the key `[7, 0]`.
 
+use rustc_hash::FxHashSet;
+
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::value::{EXPECTED_VALUE, Value, ValueId, Values};
 
 /// The object of each transaction, while a history is being read.
 #[derive(Debug, Default)]
-pub(super) struct Objects {
+pub(crate) struct Objects {
     /// The `key` of the event that is being read.
     current: Option<Value>,
     /// By transaction. It stays empty until an event has a key.
@@ -66,6 +68,31 @@ impl Objects {
 
     pub(super) fn has_several(&self) -> bool {
         self.has_several
+    }
+
+    /// How the history was read, if it has several objects.
+    pub(crate) fn note(&self) -> Option<String> {
+        let note = "transactions with different values of `key` share no data; [7, 0] is the key 0 of those with 7";
+        self.has_several.then(|| note.to_owned())
+    }
+
+    /// Why `key` may name something else than an object, among so many transactions. Keeping them apart may then make up a
+    /// violation.
+    pub(crate) fn doubt(&self, transactions: usize) -> Option<String> {
+        if !self.has_several {
+            return None;
+        }
+        let keys: Vec<&Value> = self.of_transactions.iter().flatten().collect();
+        let problem = if keys.len() < transactions {
+            "only some transactions have a `key`"
+        } else if FxHashSet::from_iter(&keys).len() == transactions {
+            "no two transactions have the same `key`"
+        } else {
+            return None;
+        };
+        Some(format!(
+            "{problem}, and different keys share no data; if all use the same data, remove that field"
+        ))
     }
 
     /// The name that the key of a step has in the whole history.
