@@ -189,6 +189,14 @@ fn a_load_that_may_fill_the_store_goes_on_after_a_refusal() {
     assert!(std::fs::read_to_string(history).unwrap().matches("out-of-memory").count() > 1);
 }
 
+#[test]
+fn a_load_that_may_fill_the_store_stops_at_a_refused_connection() {
+    let cluster = Cluster::with(&memory(64 * MIB, 0, 0));
+    cluster.redis.set_memory_after(25, CROWDED);
+    let called = cluster.quorate("run w.toml --duration 5s --record-only --allow-full").ends(254);
+    assert!(said(&called).contains("has no free connection"), "{called:?}");
+}
+
 mod slow {
     use super::*;
 

@@ -315,7 +315,7 @@ def test_a_program_of_the_user_is_run(tmp_path: Path) -> None:
 def test_a_campaign_is_discovered_and_keeps_to_the_load_that_was_asked_for(cluster: Hosts) -> None:
     options = ["--connect", URL, "--clients", "2", "--keys", "1", "--rate", "50", "--duration", "1s"]
     plan = cluster.quorate("torture", *options, "--dry-run")
-    assert "with 2 clients on 1 registers for 1s" in plan.text, plan
+    assert "with 2 clients on 1 register for 1s" in plan.text, plan
     assert "expected --jobs 1" in cluster.quorate("torture", *options, "--runs", "2", "--jobs", "2").text
     night = cluster.quorate("torture", *options, "--runs", "2", "--archive", "nights", "--json")
     result = json.loads(night.out)

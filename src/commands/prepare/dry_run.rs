@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use quorate_databases::driver::{Modes, commands_of};
 use quorate_harness::generator::Pace;
 use quorate_harness::support::time::{SECOND, show_duration};
+use quorate_harness::support::wording::counted;
 use quorate_output::report::entry;
 use quorate_workload::Workload;
 
@@ -56,8 +57,9 @@ pub fn dry_run(
         &mut text,
         "operate",
         &format!(
-            "with {} clients on {} registers for {limit}{pace}",
-            clients.count, clients.registers.keys
+            "with {} on {} for {limit}{pace}",
+            counted(clients.count.into(), "client"),
+            counted(clients.registers.keys.into(), "register")
         ),
     );
     for fault in &workload.nemesis {

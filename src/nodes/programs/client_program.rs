@@ -106,9 +106,9 @@ impl ClientFactory {
         }
     }
 
-    /// Lets the clients of a cluster that already runs stop the load, unless the user lets it fill the store.
+    /// Lets the clients of a cluster that already runs stop the load.
     pub(crate) fn halting(self, halt: &Halt) -> Self {
-        Self { halt: (!self.cluster.spec().allows_full).then(|| halt.clone()), ..self }
+        Self { halt: Some(halt.clone()), ..self }
     }
 
     pub(crate) fn client(&self) -> AnyClient {

@@ -40,7 +40,8 @@ impl Halt {
     }
 }
 
-/// A client that stops the load at the first refusal for lack of room or connections. No reading sees every limit, or sees it in time.
+/// A client that stops the load at the first refusal for lack of room or connections. No reading sees every limit, or sees it
+/// in time. A cache may always be full, but no store is meant to refuse connections.
 pub(crate) struct HaltingClient {
     pub(crate) inner: AnyClient,
     pub(crate) cluster: Arc<Cluster>,
@@ -56,7 +57,7 @@ impl Client for HaltingClient {
         let response = self.inner.invoke(request).await;
         if let Some(said) = response.error_text() {
             let node = &self.cluster.node(request.node).name;
-            if is_lack_of_room(said) {
+            if is_lack_of_room(said) && !self.cluster.spec().allows_full {
                 let _ = self.halt.0.set(format!(
                     "{node} has refused a write for lack of room: \"{said}\". The writes of your applications may have \
                      been refused too. Make room, or use a smaller load"

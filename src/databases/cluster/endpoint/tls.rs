@@ -121,8 +121,8 @@ fn with_remedy(error: io::Error) -> io::Error {
                 _ => return error,
             };
             let problem = format!(
-                "TLS: the certificate of the server {what}, and is not in --tls-ca. Add that very certificate to \
-                 --tls-ca, or issue a new one with the server's own names, as in `{ISSUE_CERTIFICATE}`"
+                "TLS: the certificate of the server {what}, and is not in --tls-ca. This may be another server \
+                 than you mean. Otherwise, copy the certificate from its own files to --tls-ca, or issue a new one with the server's own names, as in `{ISSUE_CERTIFICATE}`"
             );
             return io::Error::new(error.kind(), problem);
         }
