@@ -189,6 +189,26 @@ def test_nothing_is_left_after_quorate_is_killed(host: Containers) -> None:
     host.until(lambda: state(host) == before)
 
 
+def test_a_run_repeats_no_job_on_data_that_exists(host: Containers) -> None:
+    services = etcd("a", volumes=["stock:/data"], container_name="db")
+    services["fill"] = service("until etcdctl --endpoints a:2379 put balance 0; do sleep 1; done", depends_on=["a"])
+    file = describe(host, "shop/compose.yaml", services, volumes={"stock": {}})
+    host.compose("up", "-d", file=file)
+
+    def balance() -> str:
+        return host.engine("exec", "db", "etcdctl", "get", "--print-value-only", "balance").strip()
+
+    host.until(lambda: balance() == "0")
+    host.engine("exec", "db", "etcdctl", "put", "balance", "500")
+    for step in ("stop", "down"):
+        host.compose(step, file=file)
+        called = host.quorate("run", "--compose", file, "--duration", "4s")
+        assert called.code == 0 and "not started" in called.text, called
+    host.compose("up", "-d", "a", file=file)
+    host.until(balance)
+    assert balance() == "500"
+
+
 @pytest.mark.parametrize("storage", ["{}", "./{}"], ids=["volumes", "folders"])
 def test_a_question_repeats_no_job_on_data_that_exists(host: Containers, storage: str) -> None:
     services = {name: one | {"volumes": [storage.format(name * 2) + ":/data"]} for name, one in etcd("abc").items()}
