@@ -176,6 +176,11 @@ impl Tested<'_> {
                         })
                 })
             })?;
+            // No mode makes up for what the servers lack, as PostgreSQL lacks a failover.
+            let is_started = matches!(self.workload.target, Target::Installed(_));
+            if is_started && resolved(&line)?.missed.is_some() {
+                return None;
+            }
             return Next::checked(purpose, &line);
         }
         let all = if let Some(database) = resolved(&self.line)?.workload.like {

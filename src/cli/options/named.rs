@@ -57,8 +57,11 @@ pub(in crate::cli) fn load(path: &Path) -> Result<File> {
     }
     let has_only_servers = Settings::named(&name).is_none() && Variant::named(&name).is_none();
     if !path.exists() && vocabulary::is_database(&name) && has_only_servers {
+        let simulated = name.split_once('@').and_then(|(database, _)| Settings::named(database));
+        let or_simulated = simulated
+            .map_or_default(|database| format!(", or {} without a version", database.name));
         bail!(
-            "{name} has no simulation, and a name alone starts no server; expected --system {}",
+            "{name} has no simulation, and a name alone starts no server; expected --system {}{or_simulated}",
             shell_word(&*name)
         );
     }

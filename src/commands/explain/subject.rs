@@ -65,8 +65,9 @@ impl Explain {
                 || self.system.reads.is_some()
                 || !self.search.search.is_empty())
         {
+            let database = system.split('@').next().unwrap_or(system);
             bail!(
-                "--system {system}: expected `quorate explain {system}` for a database, or --quorums {system} for a \
+                "--system {system}: expected `quorate explain {database}` for a database, or --quorums {system} for a \
                  quorum system"
             );
         }
