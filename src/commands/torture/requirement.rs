@@ -115,14 +115,29 @@ mod tests {
         request
     }
 
-    fn missed(test: Result<Resolved>) -> Option<Option<String>> {
-        Some(test.ok()?.missed.map(|(_, shortfall)| shortfall.why().to_owned()))
+    #[derive(Debug, PartialEq)]
+    enum Standing {
+        Meets,
+        Misses(String),
+        /// No rule covers the cluster, so its runs must show this.
+        Expects(Expectation),
+        Refused,
+    }
+
+    fn standing(test: Result<Resolved>) -> Standing {
+        let Ok(test) = test else { return Standing::Refused };
+        match &test.missed {
+            Some((_, shortfall)) => Standing::Misses(shortfall.why().to_owned()),
+            None if test.deployment().is_ok() => Standing::Meets,
+            None => Standing::Expects(test.workload.expect),
+        }
     }
 
     #[test]
     fn run_and_torture_agree_on_every_mode_of_every_database() {
+        let mut never_meet = Vec::new();
         for system in Driver::startable() {
-            let (facts, mut results) = (system.facts(), Vec::new());
+            let (name, mut has_safe_mode) = (system.facts().name, false);
             let mut campaign = request(system).resolve(None).unwrap().workload;
             campaign.varied = Aspect::MODES.into();
             for run in campaign.with_each_mode() {
@@ -134,15 +149,26 @@ mod tests {
                     given.cluster.database.read = Some(modes.read.to_owned());
                     given.cluster.database.write = Some(modes.write.to_owned());
                     given.cluster.database.set = set;
-                    let of_run = missed(given.test(None));
-                    assert_eq!(missed(test(&given)), of_run, "{} {modes:?}", facts.name);
-                    results.extend(of_run.map(|missed| missed.is_none()));
+                    let of_run = standing(given.test(None));
+                    assert_eq!(standing(test(&given)), of_run, "{name} {modes:?}");
+                    has_safe_mode |= of_run == Standing::Meets;
                 }
             }
-            let has_safe_mode = results.contains(&true);
-            assert_eq!(has_safe_mode, !facts.name.starts_with("redis"), "{}", facts.name);
-            let drawn = test(&request(system)).unwrap();
-            assert_eq!(drawn.missed.is_none(), has_safe_mode, "{}", facts.name);
+            let without_options = standing(test(&request(system)));
+            if system.internals.campaign.is_some() {
+                assert_eq!(without_options == Standing::Meets, has_safe_mode, "{name}");
+            } else {
+                // Such a campaign draws no modes.
+                assert_eq!(without_options, standing(request(system).test(None)), "{name}");
+            }
+            if !has_safe_mode {
+                never_meet.push(name);
+            }
         }
+        // The servers of PostgreSQL have no failover. Apart from Redis, no rule covers the servers of the others.
+        assert_eq!(
+            never_meet,
+            ["hdfs", "ovsdb", "postgresql", "rabbitmq", "redis", "redis-cluster"]
+        );
     }
 }

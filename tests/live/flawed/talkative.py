@@ -44,7 +44,7 @@ class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_POST(self) -> None:
-        global requests  # noqa: PLW0603
+        global requests
         _, operation, key, argument = [*self.path.split("/"), ""][:4]
         with LOCK:
             requests += 1
