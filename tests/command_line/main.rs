@@ -9,7 +9,6 @@ extern crate quorate_test_attribute;
 mod advice;
 mod after_verdict;
 mod agreement;
-mod answers;
 mod applications;
 #[cfg(unix)]
 mod awkward_names;

@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use super::Shell;
 use super::next::{clusters, pasted};
-use super::{Shell, project};
 
 /// The answer as a user gets it.
 fn on_screen(shell: &Shell, arguments: &str) -> String {
@@ -12,27 +12,6 @@ fn on_screen(shell: &Shell, arguments: &str) -> String {
     let text = called.out;
     assert!(text.lines().count() <= 40, "{arguments}:\n{text}");
     text
-}
-
-#[test]
-fn each_simulated_answer_of_the_first_pages_fits() {
-    let shell = Shell::new();
-    shell.quorate("init --examples").ends(0);
-    let pages = ["README.md", "docs/tutorial.md"]
-        .map(|page| fs::read_to_string(project(page)).unwrap())
-        .concat();
-    let mut count = 0;
-    for line in pages.lines().filter(|line| !line.contains("--system")) {
-        let Some(rest) = line.trim_start_matches("$ ").strip_prefix("quorate ") else { continue };
-        let call = rest.split(['#', '|']).next().unwrap().replace("--runs 100", "--runs 2");
-        match call.split(' ').next().unwrap() {
-            "run" => on_screen(&shell, &format!("{call} --seed 1")),
-            "explain" | "probe" | "torture" => on_screen(&shell, &call),
-            _ => continue,
-        };
-        count += 1;
-    }
-    assert!(count > 15, "{count}");
 }
 
 #[test]

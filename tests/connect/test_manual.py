@@ -2,7 +2,7 @@
 
 The commands of a page run in order, in one folder, and in namespaces without a route to the outside. Their time
 limits are shortened. A campaign can find real bugs even in a current etcd, so campaigns get a later version than
-Debian's, and a fixed seed. tests/long/documents.rs compares the output of the commands in `console` blocks.
+Debian's, and a fixed seed. tests/transcripts compares the output of the commands that need no server.
 """
 
 import re

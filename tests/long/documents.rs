@@ -1,87 +1,16 @@
-//! Every command in a `console` block of the README and of the pages in `docs/` prints the output shown there.
-//!
-//! `UPDATE_EXPECT=1 cargo test --profile long --test long documents` updates the output.
+//! The links, the workloads and the tables of the documents. `tests/transcripts` runs their commands.
 
 #![cfg(unix)]
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 
 use expect_test::expect_file;
 use quorate_harness::protocol::{Configuration, Protocol, Setting};
 use quorate_workload::File;
 
-/// The start time of every run in the documentation.
-const BEGAN: &str = "20261123T201500";
-
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
-/// The output of a quorate command, with start times replaced by [`BEGAN`].
-fn output(command: &str, dir: &Path) -> String {
-    let arguments = ["cargo run -- ", "quorate "]
-        .iter()
-        .find_map(|program| command.strip_prefix(program))
-        .unwrap_or_else(|| panic!("not a quorate command: {command}"));
-    let output = Command::new("sh")
-        .args(["-c", &format!("\"$QUORATE\" {arguments}")])
-        .env("QUORATE", env!("CARGO_BIN_EXE_quorate"))
-        .env_remove("QUORATE_LINES")
-        .current_dir(dir)
-        .output()
-        .expect("it starts");
-    // On a busy machine, a command takes long enough to print its progress.
-    let errors = String::from_utf8_lossy(&output.stderr);
-    let is_progress = |line: &str| {
-        let what = line.split_once(": ").map_or("quorate", |(what, _)| what);
-        what != "quorate" && what.chars().all(|it| it.is_ascii_lowercase() || it == ' ')
-    };
-    assert_eq!(errors.lines().find(|line| !is_progress(line)), None, "{command}");
-    let text = String::from_utf8(output.stdout).expect("it is text");
-    let parts = text.split("store/").enumerate().map(|(place, part)| {
-        let is_time = place > 0 && part.get(8..9) == Some("T") && part.len() > BEGAN.len();
-        if is_time { format!("{BEGAN}{}", &part[BEGAN.len()..]) } else { part.to_owned() }
-    });
-    parts.collect::<Vec<_>>().join("store/")
-}
-
-/// Runs the commands of a page, compares their output, and returns their number.
-fn check(page: &Path) -> usize {
-    let dir = tempfile::tempdir().expect("a temporary directory");
-    // Readers have an installed program, and no checkout.
-    output("quorate init --examples", dir.path());
-    let text = fs::read_to_string(page).expect("it is readable");
-    for rest in text.split("<!-- file: ").skip(1) {
-        let (name, rest) = rest.split_once(" -->").expect("the comment ends");
-        let block = rest.split("```").nth(1).and_then(|block| block.split_once('\n'));
-        fs::write(dir.path().join(name), block.expect("a block follows").1)
-            .expect("it is writable");
-    }
-    let (mut regenerated, mut in_console, mut commands) = (String::new(), false, 0);
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        let mut line = line.to_owned();
-        match line.as_str() {
-            "```console" => in_console = true,
-            "```" => in_console = false,
-            _ => {}
-        }
-        while in_console && line.starts_with("$ ") && line.ends_with('\\') {
-            line = format!("{line}\n{}", lines.next().expect("the command goes on"));
-        }
-        let command = line.strip_prefix("$ ").filter(|_| in_console);
-        if !in_console || line == "```console" || command.is_some() {
-            regenerated += &format!("{line}\n");
-        }
-        if let Some(command) = command {
-            regenerated += &output(command, dir.path());
-            commands += 1;
-        }
-    }
-    expect_file![page].assert_eq(&regenerated);
-    commands
 }
 
 #[test]
@@ -173,19 +102,4 @@ fn the_guide_is_short_and_quotes_its_rust_test() {
         pages.map(|page| read(&format!("docs/{page}")).split_whitespace().count()).sum();
     assert!((10_000..=30_000).contains(&words), "{words}");
     assert!(read("docs/histories.md").contains(&read("checker/tests/own_history.rs")));
-}
-
-mod slow {
-    use super::*;
-
-    #[test]
-    fn commands_print_the_documented_output() {
-        let pages = fs::read_dir(root().join("docs")).expect("it is readable");
-        let pages = pages.map(|entry| entry.expect("it is readable").path());
-        let mut pages: Vec<PathBuf> =
-            pages.filter(|page| page.extension() == Some("md".as_ref())).collect();
-        pages.push(root().join("README.md"));
-        let commands: usize = pages.iter().map(|page| check(page)).sum();
-        assert!(commands > 10, "only {commands} commands");
-    }
 }
