@@ -13,7 +13,8 @@ use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
 
-const TEST: &str = "cli::matrix::objects::a_write_is_lost_only_if_the_store_returns_a_later_one";
+const TEST: &str =
+    "cli::matrix::objects::slow::a_write_is_lost_only_if_the_store_returns_a_later_one";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Design {
