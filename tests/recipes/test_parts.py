@@ -43,7 +43,8 @@ def test_the_list_has_the_last_time_of_this_machine_or_else_that_of_the_table(tm
 
 
 def test_every_suite_system_and_version_has_a_part():
-    suites = {path.parent.name for path in ROOT.glob("tests/*/main.rs")} - {"quick"}
+    # `cargo test` runs all of these two on every commit.
+    suites = {path.parent.name for path in ROOT.glob("tests/*/main.rs")} - {"quick", "transcripts"}
     assert suites <= {row[0].split(":")[0] for row in ROWS}
     files = {path.stem.removeprefix("test_") for path in ROOT.glob("tests/connect/test_*.py")}
     assert arguments_of("connect", "containers") | {"manual", "portable"} == files
