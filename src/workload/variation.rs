@@ -61,7 +61,7 @@ impl Workload {
     pub fn with_each_mode(&self) -> Vec<Self> {
         let Some(real) = self.real() else { return Vec::new() };
         let facts = real.system.facts();
-        let mut all = Vec::new();
+        let mut runs = Vec::new();
         for read in facts.reads.iter().map(|mode| mode.name) {
             for write in facts.writes.iter().map(|mode| mode.name) {
                 let may_read = read == real.modes.read || self.varied.contains(&Aspect::Read);
@@ -72,11 +72,11 @@ impl Workload {
                     real.modes.write = write;
                 }
                 if may_read && may_write && run.check().is_ok() {
-                    all.push(run);
+                    runs.push(run);
                 }
             }
         }
-        all
+        runs
     }
 
     /// Gives a cluster that Quorate starts the nodes `n1`, `n2` and so on.

@@ -137,7 +137,8 @@ mod tests {
     fn run_and_torture_agree_on_every_mode_of_every_database() {
         let mut never_meet = Vec::new();
         for system in Driver::startable() {
-            let (name, mut has_safe_mode) = (system.facts().name, false);
+            let name = system.facts().name;
+            let mut has_safe_mode = false;
             let mut campaign = request(system).resolve(None).unwrap().workload;
             campaign.varied = Aspect::MODES.into();
             for run in campaign.with_each_mode() {

@@ -64,7 +64,6 @@ impl Existing {
     /// The error follows the name of the variable.
     fn apply(&mut self, variable: Variable, value: &str) -> Result<(), String> {
         let mut url = self.parsed();
-        let is_among = |values: &[&str]| values.iter().any(|it| it.eq_ignore_ascii_case(value));
         // In containers, Quorate finds the servers by itself.
         let site = &self.spec().site;
         let is_found = site.location.is_some() || site.located.is_some();
@@ -90,13 +89,13 @@ impl Existing {
                         .to_owned());
                 }
             }
-            Variable::PicksServer(harmless) if is_among(harmless) => {}
+            Variable::PicksServer(harmless) if is_among(value, harmless) => {}
             Variable::OptionFolder(file) if !Path::new(value).join(file).exists() => {}
             Variable::PicksServer(_) | Variable::OptionFolder(_) => {
                 return Err("picks a server in a way that Quorate does not support; name that server in the URL, and unset the variable"
                     .to_owned());
             }
-            Variable::TightensTls(harmless) if is_among(harmless) || url.is_tls_off() => {}
+            Variable::TightensTls(harmless) if is_among(value, harmless) || url.is_tls_off() => {}
             Variable::TightensTls(_) | Variable::TightensLogin => {
                 return Err("asks for a check that Quorate cannot make; to connect without that check, unset the variable"
                     .to_owned());
@@ -136,6 +135,10 @@ impl Existing {
     fn leaves_tls_open(&self, url: &Url) -> bool {
         self.tls.is_none() && !url.is_tls_off()
     }
+}
+
+fn is_among(value: &str, harmless: &[&str]) -> bool {
+    harmless.iter().any(|known| known.eq_ignore_ascii_case(value))
 }
 
 /// As in libpq, there is one port for all nodes, or one for each.

@@ -77,7 +77,10 @@ impl ConnectionFit {
     }
 
     fn refusal(&self) -> Option<String> {
-        let free = self.free.as_ref().filter(|_| self.clients > self.most_clients)?;
+        let free = self.free.as_ref()?;
+        if self.clients <= self.most_clients {
+            return None;
+        }
         let fewer = match self.most_clients {
             0 => "Free some connections, raise that limit".to_owned(),
             most => format!("Use at most {}, free some connections", counted(most, "client")),

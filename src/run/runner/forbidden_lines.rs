@@ -71,7 +71,9 @@ fn search(
         }
         // In raw data, an escape byte may seem to make a code of the text after it.
         let mut matches: BTreeMap<usize, &str> = additions.forbidding(&said).collect();
-        matches.extend((raw != said).then(|| additions.forbidding(&raw)).into_iter().flatten());
+        if raw != said {
+            matches.extend(additions.forbidding(&raw));
+        }
         // That line is Quorate's own.
         for (place, pattern) in matches.into_iter().filter(|_| !line.ends_with(TIMED_KILL)) {
             let first = || {

@@ -110,7 +110,8 @@ fn run(
             None => std::thread::sleep(POLL),
         }
     };
-    let (mut printed, errors) = (Vec::new(), fs::read(&errors_path)?);
+    let errors = fs::read(&errors_path)?;
+    let mut printed = Vec::new();
     output.rewind().and_then(|()| output.read_to_end(&mut printed))?;
     let mut logged = [&errors[..], &printed].concat();
     mask.overwrite(&mut logged);

@@ -33,7 +33,8 @@ impl<'a> TrustedCertificate<'a> {
         let parsed = yasna::parse_der(encoded, |certificate| {
             certificate.read_sequence(|parts| {
                 let signed = Self::parse_signed_part(encoded, parts.next())?;
-                let (_algorithm, _signature) = (parts.next().read_der()?, parts.next().read_der()?);
+                let _algorithm = parts.next().read_der()?;
+                let _signature = parts.next().read_der()?;
                 Ok(signed)
             })
         });

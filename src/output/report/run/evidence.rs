@@ -45,15 +45,15 @@ pub(in crate::report) fn lines_reached(
     reached: &BTreeMap<String, u64>,
     first_lines: &BTreeMap<String, String>,
 ) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut lines = Vec::new();
     for (name, count) in reached {
         let times = times_reached(&BTreeMap::from([(name.clone(), *count)]));
-        all.push(match first_lines.get(name) {
+        lines.push(match first_lines.get(name) {
             Some(line) => format!("{times}, first when {}", fit(line)),
             None => times,
         });
     }
-    all
+    lines
 }
 
 impl RunReport<'_> {
