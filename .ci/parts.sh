@@ -4,7 +4,8 @@ script=.ci/$(basename "$0")
 # shellcheck source=.ci/common.sh
 source "$(dirname "$0")/common.sh"
 
-unset QUORATE_SAMPLE
+# The tests of every commit, at their full size.
+export QUORATE_FULL=1 QUORATE_HISTORIES=${QUORATE_HISTORIES:-1}
 # Cargo's profile for the program and its tests.
 profile=${QUORATE_PROFILE:-long}
 quorate=target/${profile/#dev/debug}/quorate
@@ -250,7 +251,7 @@ step_portable() {
     step_renderers
     apt_install busybox-static docker.io etcd-server
     export QUORATE_PORTABLE=1 CARGO_TARGET_DIR=$PWD/target/ci/portable
-    cargo test
+    QUORATE_FULL='' cargo test --test quick --test transcripts
     quorate=target/ci/portable/debug/quorate run_connect tests/connect/test_portable.py
 }
 

@@ -101,44 +101,39 @@ fn messages_do_not_repeat_a_long_value() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn flat_values_may_be_as_long_as_an_event() {
-        let links = ["'", "^m ", "@", "#_1 ", "#a ", "#a #_1 ", "#a \u{3000}", ";\n", "a", ","];
-        let chains = links.map(|link| edn(&(many(link) + " 1")));
-        let texts =
-            ["\\\"", "\\\\", "x", "\u{3000}"].map(|text| edn(&format!("\"{}\"", many(text))));
-        for file in chains.into_iter().chain(texts) {
-            let begins: String = file.chars().skip(40).take(20).collect();
-            match read(file) {
-                // `'''' 1` is a symbol and a number, which leaves the map with an odd number of forms.
-                Err(error) => assert!(error.contains("a key without a value"), "{begins}: {error}"),
-                Ok(count) => assert_eq!(count, 1, "{begins}"),
-            }
+#[test]
+fn flat_values_may_be_as_long_as_an_event() {
+    let links = ["'", "^m ", "@", "#_1 ", "#a ", "#a #_1 ", "#a \u{3000}", ";\n", "a", ","];
+    let chains = links.map(|link| edn(&(many(link) + " 1")));
+    let texts = ["\\\"", "\\\\", "x", "\u{3000}"].map(|text| edn(&format!("\"{}\"", many(text))));
+    for file in chains.into_iter().chain(texts) {
+        let begins: String = file.chars().skip(40).take(20).collect();
+        match read(file) {
+            // `'''' 1` is a symbol and a number, which leaves the map with an odd number of forms.
+            Err(error) => assert!(error.contains("a key without a value"), "{begins}: {error}"),
+            Ok(count) => assert_eq!(count, 1, "{begins}"),
         }
-        let number = many("1");
-        assert_eq!(read(edn(&number)), Ok(1));
-        error(
-            json(&number),
-            &expect![[
-                r#"line 1: column 4190257: number out of range; expected one JSON object per line, such as {"process":3,"type":"invoke","f":"write","key":"x","value":7}"#
-            ]],
-        );
-        let keys: Vec<String> = (0..200_000).map(|key| format!("{key} 1")).collect();
-        assert_eq!(read(edn(&format!("{{{}}}", keys.join(" ")))), Ok(1));
     }
+    let number = many("1");
+    assert_eq!(read(edn(&number)), Ok(1));
+    error(
+        json(&number),
+        &expect![[
+            r#"line 1: column 4190257: number out of range; expected one JSON object per line, such as {"process":3,"type":"invoke","f":"write","key":"x","value":7}"#
+        ]],
+    );
+    let keys: Vec<String> = (0..200_000).map(|key| format!("{key} 1")).collect();
+    assert_eq!(read(edn(&format!("{{{}}}", keys.join(" ")))), Ok(1));
+}
 
-    #[test]
-    fn millions_of_blank_lines_and_comments_are_skipped() {
-        for blank in ["\n", " \n", ";\n", "; {\"\n", ",\n"] {
-            let blank = many(blank);
-            assert_eq!(read(blank.clone() + &edn("1")), Ok(1));
-            assert_eq!(read(format!("[{blank}{}]", edn("1"))), Ok(1));
-            assert_eq!(read(format!("[{}{blank}]", edn("1"))), Ok(1));
-        }
-        assert_eq!(read(many("\n") + &json("1")), Ok(1));
-        assert_eq!(read(many("\n") + &log("1")), Ok(1));
+#[test]
+fn millions_of_blank_lines_and_comments_are_skipped() {
+    for blank in ["\n", " \n", ";\n", "; {\"\n", ",\n"] {
+        let blank = many(blank);
+        assert_eq!(read(blank.clone() + &edn("1")), Ok(1));
+        assert_eq!(read(format!("[{blank}{}]", edn("1"))), Ok(1));
+        assert_eq!(read(format!("[{}{blank}]", edn("1"))), Ok(1));
     }
+    assert_eq!(read(many("\n") + &json("1")), Ok(1));
+    assert_eq!(read(many("\n") + &log("1")), Ok(1));
 }

@@ -52,42 +52,38 @@ fn cost_of_event(before: &str, part: &str, after: &str) -> usize {
     ALLOCATOR.peak_usage() - before
 }
 
-mod slow {
-    use super::*;
-
-    /// A single test, since all tests of a binary share the allocator.
-    #[test]
-    fn memory_per_operation_and_per_event_is_bounded() {
-        let (held, peak) = cost(Large { op_count: 1_000_000, ..Large::DISTINCT });
-        println!("distinct values: {held:.1} bytes held, {peak:.1} at the peak");
-        assert!(held < 64.0, "{held:.1} bytes per operation");
-        assert!(peak < 100.0, "{peak:.1} bytes per operation");
-        let (held, peak) = cost(Large { op_count: 100_000, ..Large::SMALL_DOMAIN });
-        println!("five values: {held:.1} bytes held, {peak:.1} at the peak");
-        assert!(peak < 1000.0, "{peak:.1} bytes per operation");
-        for (name, spelling) in Spelling::ALL {
-            // By the coarse clock, each call is tied with a return.
-            let peak = [1, 1000].map(|tick| cost_of_file(spelling, tick));
-            println!("{name}: {peak:?} bytes at the peak");
-            // This includes spare capacity, which is never resident. Rows as whole events would take over 700 bytes.
-            let has_rows =
-                matches!(spelling, Spelling::CsvRows | Spelling::JsonlRows | Spelling::Porcupine);
-            let most = if has_rows { 340 } else { 130 };
-            assert!(peak.iter().all(|peak| *peak < most), "{name}: {peak:?} bytes per operation");
-        }
-        let fields = "\"process\":0,\"type\":\"invoke\",\"f\":\"write\"";
-        let json = format!("{{{fields},\"value\":[");
-        let edn = "{:process 0, :type :invoke, :f :write, :value [";
-        let deep = |depth: usize| format!("{}1{} ", "[".repeat(depth), "]".repeat(depth));
-        let peak = [
-            cost_of_event(edn, "[1]", "]}"),
-            cost_of_event(edn, &deep(60), "]}"),
-            cost_of_event(&edn.replace('[', "{"), "1 1 ", "}}"),
-            cost_of_event(&json, &deep(100).replace(' ', ","), "1]}"),
-            cost_of_event(&json.replace('[', "{"), "\"\":1,", "\"\":1}}"),
-        ]
-        .map(|bytes| bytes >> 20);
-        println!("events of 4 MiB: {peak:?} MiB");
-        assert!(peak.iter().all(|peak| *peak < 512), "{peak:?} MiB");
+/// A single test, since all tests of a binary share the allocator.
+#[test]
+fn memory_per_operation_and_per_event_is_bounded() {
+    let (held, peak) = cost(Large { op_count: 1_000_000, ..Large::DISTINCT });
+    println!("distinct values: {held:.1} bytes held, {peak:.1} at the peak");
+    assert!(held < 64.0, "{held:.1} bytes per operation");
+    assert!(peak < 100.0, "{peak:.1} bytes per operation");
+    let (held, peak) = cost(Large { op_count: 100_000, ..Large::SMALL_DOMAIN });
+    println!("five values: {held:.1} bytes held, {peak:.1} at the peak");
+    assert!(peak < 1000.0, "{peak:.1} bytes per operation");
+    for (name, spelling) in Spelling::ALL {
+        // By the coarse clock, each call is tied with a return.
+        let peak = [1, 1000].map(|tick| cost_of_file(spelling, tick));
+        println!("{name}: {peak:?} bytes at the peak");
+        // This includes spare capacity, which is never resident. Rows as whole events would take over 700 bytes.
+        let has_rows =
+            matches!(spelling, Spelling::CsvRows | Spelling::JsonlRows | Spelling::Porcupine);
+        let most = if has_rows { 340 } else { 130 };
+        assert!(peak.iter().all(|peak| *peak < most), "{name}: {peak:?} bytes per operation");
     }
+    let fields = "\"process\":0,\"type\":\"invoke\",\"f\":\"write\"";
+    let json = format!("{{{fields},\"value\":[");
+    let edn = "{:process 0, :type :invoke, :f :write, :value [";
+    let deep = |depth: usize| format!("{}1{} ", "[".repeat(depth), "]".repeat(depth));
+    let peak = [
+        cost_of_event(edn, "[1]", "]}"),
+        cost_of_event(edn, &deep(60), "]}"),
+        cost_of_event(&edn.replace('[', "{"), "1 1 ", "}}"),
+        cost_of_event(&json, &deep(100).replace(' ', ","), "1]}"),
+        cost_of_event(&json.replace('[', "{"), "\"\":1,", "\"\":1}}"),
+    ]
+    .map(|bytes| bytes >> 20);
+    println!("events of 4 MiB: {peak:?} MiB");
+    assert!(peak.iter().all(|peak| *peak < 512), "{peak:?} MiB");
 }

@@ -6,7 +6,7 @@ mod every_order;
 
 use std::collections::BTreeMap;
 
-use common::{Shape, history, rng, scaled, shown};
+use common::{Shape, at_least, history, rng, scaled, shown};
 use every_order::{Act, Seen, in_some_order, oracle, seen};
 use quorate_checker::{
     Budget, Datum, Event, EventKind, History, RegisterOptions, Staleness, staleness,
@@ -144,7 +144,7 @@ fn lagging(seed: u64) -> Vec<Event> {
 /// an exact bound.
 fn compare_atomicity(count: u64, make: fn(u64) -> Vec<Event>) -> ([u64; 6], [u64; 6]) {
     let (mut found, mut exact) = ([0; 6], [0; 6]);
-    for seed in 0..scaled(count) {
+    for seed in 0..at_least(count) {
         let events = make(seed);
         let Some(measured) = measure(&events) else { continue };
         let k = least_k(&seen(&events, &RegisterOptions::default()));
@@ -268,16 +268,12 @@ fn the_age_of_a_read_starts_when_its_value_was_replaced() {
     assert_eq!(times.gamma, 190, "then 1 may have been written as late as 3");
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn k_is_within_its_bounds_and_exact_up_to_two() {
-        let (found, _) = compare_atomicity(20_000, timed);
-        assert!(found[..3].iter().all(|times| *times > 300), "{found:?}");
-        let (found, exact) = compare_atomicity(20_000, lagging);
-        assert!(found[1..5].iter().all(|times| *times > 100), "{found:?}");
-        let meets = exact[3..].iter().sum::<u64>() * 10 > found[3..].iter().sum::<u64>() * 9;
-        assert!(meets, "bounds meet in {exact:?} of {found:?}");
-    }
+#[test]
+fn k_is_within_its_bounds_and_exact_up_to_two() {
+    let (found, _) = compare_atomicity(20_000, timed);
+    assert!(found[..3].iter().all(|times| *times > 300), "{found:?}");
+    let (found, exact) = compare_atomicity(20_000, lagging);
+    assert!(found[1..5].iter().all(|times| *times > 100), "{found:?}");
+    let meets = exact[3..].iter().sum::<u64>() * 10 > found[3..].iter().sum::<u64>() * 9;
+    assert!(meets, "bounds meet in {exact:?} of {found:?}");
 }

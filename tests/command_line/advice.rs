@@ -8,10 +8,11 @@ use serde_json::Value;
 
 use crate::next::{pasted, suggestion};
 use crate::shell::Shell;
+use crate::size::full_or;
 
 /// So many questions for each database.
 fn rounds() -> usize {
-    if std::env::var_os("QUORATE_SAMPLE").is_some() { 2 } else { 10 }
+    full_or(10, 2)
 }
 
 /// A cluster with random settings, and what is required of it.

@@ -181,62 +181,56 @@ fn an_operation_whose_meaning_is_a_guess_is_refused() {
     assert!(shell.quorate("check kv.json").ends(254).err.contains("may be a delete"));
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn on_logs_and_transactions() {
-        for (path, codes) in [
-            ("log/linearizable/polled-in-order.edn", [0, 2]),
-            ("log/not-linearizable/lost-write.edn", [1, 1]),
-            ("list-append/linearizable/one-at-a-time.jsonl", [0, 2]),
-            ("list-append/not-linearizable/write-skew.jsonl", [1, 1]),
-            ("multi-register/linearizable/one-at-a-time.jsonl", [0, 2]),
-        ] {
-            let [whole, truncated, joined] = whole_truncated_and_joined(path);
-            let name = path.rsplit('/').next().unwrap();
-            for (text, code) in [(whole, codes[0]), (truncated, codes[1])] {
-                let shell = Shell::new();
-                shell.write(name, text);
-                assert_conclusion(&shell, name, false, code);
-            }
-            if path.contains("one-at-a-time") {
-                let shell = Shell::new();
-                shell.write(name, joined);
-                assert!(assert_conclusion(&shell, name, false, 2).contains("time goes back"));
-            }
-        }
-    }
-
-    #[test]
-    fn on_workloads_in_single_runs_and_campaigns() {
-        let bug = "[cluster]\nmutant = \"reuses-version\"\n";
-        for (workload, ops, code) in [("", 300, 0), (bug, 1000, 1), ("", 4, 2)] {
+#[test]
+fn on_logs_and_transactions() {
+    for (path, codes) in [
+        ("log/linearizable/polled-in-order.edn", [0, 2]),
+        ("log/not-linearizable/lost-write.edn", [1, 1]),
+        ("list-append/linearizable/one-at-a-time.jsonl", [0, 2]),
+        ("list-append/not-linearizable/write-skew.jsonl", [1, 1]),
+        ("multi-register/linearizable/one-at-a-time.jsonl", [0, 2]),
+    ] {
+        let [whole, truncated, joined] = whole_truncated_and_joined(path);
+        let name = path.rsplit('/').next().unwrap();
+        for (text, code) in [(whole, codes[0]), (truncated, codes[1])] {
             let shell = Shell::new();
-            shell.write("w.toml", workload);
-            for command in [
-                "run --seed 1",
-                "torture --runs 4",
-                "compare --rounds 2 --nemesis healthy,partitioned",
-            ] {
-                shell.quorate(&format!("{command} w.toml --ops {ops}")).ends(code);
-            }
+            shell.write(name, text);
+            assert_conclusion(&shell, name, false, code);
+        }
+        if path.contains("one-at-a-time") {
+            let shell = Shell::new();
+            shell.write(name, joined);
+            assert!(assert_conclusion(&shell, name, false, 2).contains("time goes back"));
         }
     }
+}
 
-    #[test]
-    fn on_transactions_that_keep_a_weaker_level_than_strict_serializability() {
+#[test]
+fn on_workloads_in_single_runs_and_campaigns() {
+    let bug = "[cluster]\nmutant = \"reuses-version\"\n";
+    for (workload, ops, code) in [("", 300, 0), (bug, 1000, 1), ("", 4, 2)] {
         let shell = Shell::new();
-        let program = project("workloads/maelstrom/transactions.py");
-        shell.write(
+        shell.write("w.toml", workload);
+        for command in
+            ["run --seed 1", "torture --runs 4", "compare --rounds 2 --nemesis healthy,partitioned"]
+        {
+            shell.quorate(&format!("{command} w.toml --ops {ops}")).ends(code);
+        }
+    }
+}
+
+#[test]
+fn on_transactions_that_keep_a_weaker_level_than_strict_serializability() {
+    let shell = Shell::new();
+    let program = project("workloads/maelstrom/transactions.py");
+    shell.write(
             "w.toml",
             format!(
                 "expect = \"promise\"\n\n[maelstrom]\nstart = \"python3 {program} --local-reads\"\n\
                  workload = \"txn-list-append\"\npromise = \"serializable\"\n\n[[nemesis]]\nfault = \"slow-links\"\n"
             ),
         );
-        let result = shell.quorate("torture w.toml --runs 1 --duration 3s --json").json();
-        assert_ne!(result["headline"]["mark"], "violated", "{result:#}");
-        assert_eq!(result["trials"], 1);
-    }
+    let result = shell.quorate("torture w.toml --runs 1 --duration 3s --json").json();
+    assert_ne!(result["headline"]["mark"], "violated", "{result:#}");
+    assert_eq!(result["trials"], 1);
 }

@@ -177,36 +177,31 @@ fn errors_show_control_characters() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn a_campaign_is_reproduced_as_printed_and_summarized() {
-        for place in ["--store", "--archive"] {
-            let shell = shell();
-            let arguments =
-                "torture w.toml --runs 2 --ops 300 --seed 1 --markdown m.md --junit j.xml";
-            let called = quorate(&shell, arguments, &[&format!("{place}={FOLDER}")]).ends(1);
-            let printed = paste_all(&shell, &called.out);
-            assert!(printed.contains(&1) || place == "--store", "{}", called.out);
-            assert_eq!(paste_all(&shell, &rendered(&shell, "m.md")), printed);
-            assert!(well_formed(&shell.path("")) > 1);
-        }
+#[test]
+fn a_campaign_is_reproduced_as_printed_and_summarized() {
+    for place in ["--store", "--archive"] {
+        let shell = shell();
+        let arguments = "torture w.toml --runs 2 --ops 300 --seed 1 --markdown m.md --junit j.xml";
+        let called = quorate(&shell, arguments, &[&format!("{place}={FOLDER}")]).ends(1);
+        let printed = paste_all(&shell, &called.out);
+        assert!(printed.contains(&1) || place == "--store", "{}", called.out);
+        assert_eq!(paste_all(&shell, &rendered(&shell, "m.md")), printed);
+        assert!(well_formed(&shell.path("")) > 1);
     }
+}
 
-    #[test]
-    fn names_that_are_no_file_names_get_one() {
-        let shell = Shell::new();
-        let long = "long ".repeat(100);
-        for (file, name) in [("a", "тест"), ("b", "試験"), ("c", &long), ("d", "x y"), ("e", "x/y")]
-        {
-            let text = format!("name = \"{name}\"\n[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n");
-            shell.write(&format!("{file}.toml"), text);
-        }
-        let called = shell.quorate("torture a.toml b.toml c.toml --runs 3 --ops 300").ends(1);
-        assert!(paste_all(&shell, &called.out).len() >= 3);
-        shell.quorate("run c.toml --seed 1 --ops 300").ends(1);
-        let refused = shell.quorate("torture d.toml e.toml --runs 2").ends(254).err;
-        assert!(refused.contains("`x y` and `x/y` would both be called x-y"), "{refused}");
+#[test]
+fn names_that_are_no_file_names_get_one() {
+    let shell = Shell::new();
+    let long = "long ".repeat(100);
+    for (file, name) in [("a", "тест"), ("b", "試験"), ("c", &long), ("d", "x y"), ("e", "x/y")]
+    {
+        let text = format!("name = \"{name}\"\n[cluster]\nprotocol = \"lww\"\nr = 1\nw = 1\n");
+        shell.write(&format!("{file}.toml"), text);
     }
+    let called = shell.quorate("torture a.toml b.toml c.toml --runs 3 --ops 300").ends(1);
+    assert!(paste_all(&shell, &called.out).len() >= 3);
+    shell.quorate("run c.toml --seed 1 --ops 300").ends(1);
+    let refused = shell.quorate("torture d.toml e.toml --runs 2").ends(254).err;
+    assert!(refused.contains("`x y` and `x/y` would both be called x-y"), "{refused}");
 }

@@ -68,40 +68,31 @@ fn the_page_of_a_cluster_begins_with_its_verdict() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn every_view_of_a_run_has_its_caveats() {
-        for database in DATABASES {
-            let shell = Shell::new();
-            let options =
-                "--nemesis partition --expect promise --seed 1 --junit r.xml --markdown r.md";
-            let mut outputs = vec![shell.quorate(&format!("run {database} {options}")).ends(0).out];
-            let run = shell.only_run();
-            let commands = ["check", "check --stream", "verify", "replay", "report"];
-            outputs.extend(commands.map(|command| shell.quorate(&format!("{command} {run}")).out));
-            shell.quorate(&format!("report {run} {run} -o all.html")).ends(0);
-            outputs.extend(
-                ["r.xml", "r.md", "all.html", &format!("{run}/report.html")]
-                    .map(|name| read(&shell, name)),
-            );
-            assert_shown(&shell.json(&format!("{run}/verdict.json"))["caveats"], &outputs);
-        }
+#[test]
+fn every_view_of_a_run_has_its_caveats() {
+    for database in DATABASES {
+        let shell = Shell::new();
+        let options = "--nemesis partition --expect promise --seed 1 --junit r.xml --markdown r.md";
+        let mut outputs = vec![shell.quorate(&format!("run {database} {options}")).ends(0).out];
+        let run = shell.only_run();
+        let commands = ["check", "check --stream", "verify", "replay", "report"];
+        outputs.extend(commands.map(|command| shell.quorate(&format!("{command} {run}")).out));
+        shell.quorate(&format!("report {run} {run} -o all.html")).ends(0);
+        outputs.extend(
+            ["r.xml", "r.md", "all.html", &format!("{run}/report.html")]
+                .map(|name| read(&shell, name)),
+        );
+        assert_shown(&shell.json(&format!("{run}/verdict.json"))["caveats"], &outputs);
     }
+}
 
-    #[test]
-    fn a_pass_that_needs_clocks_says_so() {
-        for (levels, needs_clocks) in [("QUORUM", true), ("SERIAL", false)] {
-            let call = format!(
-                "run cassandra --rf 3 --read {levels} --write {levels} --nemesis partition --seed 1"
-            );
-            let out = Shell::new().quorate(&call).ends(0).out;
-            assert_eq!(
-                out.lines().next().unwrap().contains("if clocks agree"),
-                needs_clocks,
-                "{out}"
-            );
-        }
+#[test]
+fn a_pass_that_needs_clocks_says_so() {
+    for (levels, needs_clocks) in [("QUORUM", true), ("SERIAL", false)] {
+        let call = format!(
+            "run cassandra --rf 3 --read {levels} --write {levels} --nemesis partition --seed 1"
+        );
+        let out = Shell::new().quorate(&call).ends(0).out;
+        assert_eq!(out.lines().next().unwrap().contains("if clocks agree"), needs_clocks, "{out}");
     }
 }

@@ -9,6 +9,7 @@ use rand::seq::IndexedRandom as _;
 use serde_json::Value;
 
 use super::Shell;
+use crate::size::{all_or_each, full_or};
 
 const REQUIREMENTS: [&str; 6] = [
     "--consistency linearizable",
@@ -72,7 +73,7 @@ fn beats(other: &Value, best: &Value, replicas: u16) -> bool {
 #[test]
 fn no_answer_is_beaten_and_both_commands_agree_whatever_the_seed() {
     let (shell, mut rng) = (Shell::new(), ChaCha8Rng::seed_from_u64(121));
-    let count = if std::env::var_os("QUORATE_SAMPLE").is_some() { 3 } else { 200 };
+    let count = full_or(200, 3);
     let (mut asked, mut recommended, mut ties, mut faults) = (0, 0, 0, Vec::new());
     while asked < count {
         let system = MODELLED_SYSTEMS.choose(&mut rng).unwrap().name;
@@ -182,66 +183,51 @@ fn a_picture_has_each_zone_and_its_conditions() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn an_unknown_earns_rounds_and_is_inconclusive_if_it_stays() {
-        let shell = Shell::new();
-        let cluster = "cassandra --rf 3 --consistency eventual --keys 100k";
-        for command in [
-            format!("recommend {cluster} --read ONE --write QUORUM"),
-            format!("explain {} --read ONE --write QUORUM", cluster.replace(" --keys 100k", "")),
-            format!("compare {cluster} --read ONE,QUORUM --write QUORUM --nemesis healthy"),
-        ] {
-            // One round has too few reads for either limit.
-            let limit = if command.starts_with("explain") { "0.6%" } else { "0.2%" };
-            let text =
-                shell.short(&format!("{command} --rounds 1 --max-stale {limit}")).ends(0).out;
-            assert!(text.contains("ONE/QUORUM"), "{text}");
-            if !command.starts_with("explain") {
-                assert!(text.starts_with("✓ Recommended: ONE/QUORUM"), "{text}");
-                let text =
-                    shell.short(&format!("{command} --rounds 1 --max-stale 0.001%")).ends(2).out;
-                assert!(
-                    text.contains("ONE/QUORUM may meet") && text.contains("--rounds 10"),
-                    "{text}"
-                );
-            }
+#[test]
+fn an_unknown_earns_rounds_and_is_inconclusive_if_it_stays() {
+    let shell = Shell::new();
+    let cluster = "cassandra --rf 3 --consistency eventual --keys 100k";
+    let commands = [
+        format!("recommend {cluster} --read ONE --write QUORUM"),
+        format!("explain {} --read ONE --write QUORUM", cluster.replace(" --keys 100k", "")),
+        format!("compare {cluster} --read ONE,QUORUM --write QUORUM --nemesis healthy"),
+    ];
+    for command in all_or_each(commands, 3) {
+        // One round has too few reads for either limit.
+        let limit = if command.starts_with("explain") { "0.6%" } else { "0.2%" };
+        let text = shell.short(&format!("{command} --rounds 1 --max-stale {limit}")).ends(0).out;
+        assert!(text.contains("ONE/QUORUM"), "{text}");
+        if !command.starts_with("explain") {
+            assert!(text.starts_with("✓ Recommended: ONE/QUORUM"), "{text}");
+            let text = shell.short(&format!("{command} --rounds 1 --max-stale 0.001%")).ends(2).out;
+            assert!(text.contains("ONE/QUORUM may meet") && text.contains("--rounds 10"), "{text}");
         }
     }
+}
 
-    /// Each vendor documents majorities: `QUORUM`, `min.insync.replicas`, `w: "majority"` and `quorum`.
-    #[test]
-    fn larger_clusters_get_majorities_and_a_reason_where_the_default_loses() {
-        let shell = Shell::new();
-        let sizes = if std::env::var_os("QUORATE_SAMPLE").is_some() { &[5][..] } else { &[5, 7] };
-        for replicas in sizes {
-            let majority = replicas / 2 + 1;
-            for (system, advice, default) in [
-                ("kafka", format!("acks=all min.insync.replicas={majority}"), "acks=all"),
-                (
-                    "mongodb",
-                    "readConcern=majority w=majority".to_owned(),
-                    "readConcern=local w=majority",
-                ),
-                (
-                    "riak",
-                    format!("r=quorum w=quorum pr={majority} pw={majority}"),
-                    "r=quorum w=quorum",
-                ),
-            ] {
-                let answer = json(&shell, &format!("recommend {system} --rf {replicas}")).unwrap();
-                let first = &answer["settings"][0];
-                assert_eq!(
-                    (&first["settings"], &first["copies"]),
-                    (&advice.into(), &majority.into())
-                );
-                let reason = format!("{default} is not recommended. With it, ");
-                let says =
-                    |fact: &Value| fact["text"].as_str().is_some_and(|it| it.starts_with(&reason));
-                assert!(rows(&answer, "facts").iter().any(says), "{answer:#}");
-            }
+/// Each vendor documents majorities: `QUORUM`, `min.insync.replicas`, `w: "majority"` and `quorum`.
+#[test]
+fn larger_clusters_get_majorities_and_a_reason_where_the_default_loses() {
+    let shell = Shell::new();
+    let sizes = full_or(&[5, 7][..], &[5]);
+    for replicas in sizes {
+        let majority = replicas / 2 + 1;
+        for (system, advice, default) in [
+            ("kafka", format!("acks=all min.insync.replicas={majority}"), "acks=all"),
+            (
+                "mongodb",
+                "readConcern=majority w=majority".to_owned(),
+                "readConcern=local w=majority",
+            ),
+            ("riak", format!("r=quorum w=quorum pr={majority} pw={majority}"), "r=quorum w=quorum"),
+        ] {
+            let answer = json(&shell, &format!("recommend {system} --rf {replicas}")).unwrap();
+            let first = &answer["settings"][0];
+            assert_eq!((&first["settings"], &first["copies"]), (&advice.into(), &majority.into()));
+            let reason = format!("{default} is not recommended. With it, ");
+            let says =
+                |fact: &Value| fact["text"].as_str().is_some_and(|it| it.starts_with(&reason));
+            assert!(rows(&answer, "facts").iter().any(says), "{answer:#}");
         }
     }
 }

@@ -264,114 +264,140 @@ fn a_cluster_that_one_failure_stops_gets_no_figures_of_a_larger_one() {
     }
 }
 
+#[test]
+fn any_setting_takes_a_list_and_nothing_is_added() {
+    let shell = Shell::new();
+    let rows = |options: &str| cells(&shell, &format!("{options} {SHORT}"));
+    let levels = rows("--like cassandra --read one,QUORUM --write ONE,ALL");
+    assert_eq!(names(&levels), ["ONE/ONE", "ONE/ALL", "QUORUM/ONE", "QUORUM/ALL"]);
+    assert_eq!(names(&rows("--like cassandra --read ALL")), ["ALL/QUORUM"]);
+    assert_eq!(rows("--like cassandra --read every").len(), 10);
+    assert_eq!(rows("--like cassandra --read every --rf 2").len(), 9, "THREE is impossible");
+    assert_eq!(names(&rows("--like kafka --write all")), ["acks=all"]);
+    assert_eq!(rows("--like kafka --set acks=every").len(), 3);
+    assert_eq!(rows("--like kafka --min-insync 1,2 --rf 3,5").len(), 4);
+    assert_eq!(rows("--like postgresql --set synchronous_standby_names=a,b").len(), 1);
+    let text =
+        shell.quorate(&format!("compare --like cassandra --read ONE,QUORUM {SHORT}")).ends(0).out;
+    assert!(text.contains("\nCassandra, RF 3\n") && text.contains("\nsimulated "), "{text}");
+    assert!(text.contains("Recommended: QUORUM/QUORUM\n") && !text.contains("lww"), "{text}");
+}
+
+#[test]
+fn a_limit_on_latency_lowers_the_highest_rate() {
+    let shell = Shell::new();
+    let highest = |limit: &str| {
+        cells(
+            &shell,
+            &format!("--protocol lww --service-time 300us --rounds 2 --ops 1500 {limit}"),
+        );
+        shell.json("saved.json")["highest_rates"][0]["rate"].as_f64()
+    };
+    let (saturated, limited) = (highest("--sweep"), highest("--max-latency 9ms"));
+    // Each of three nodes has a third of the requests, and four thirds of a message for each, at 325 us on average.
+    assert!(saturated.is_some_and(|rate| (1400.0..1950.0).contains(&rate)), "{saturated:?}");
+    assert!(limited.is_some() && limited < saturated, "{limited:?}");
+    let missed = "compare --protocol lww --service-time 300us --rounds 2 --ops 1500 --max-latency 1ms --json";
+    assert!(shell.quorate(missed).ends(1).json()["highest_rates"][0]["rate"].is_null());
+}
+
+#[test]
+fn reads_that_skip_their_write_back_are_linearizable_in_every_schedule() {
+    let shell = Shell::new();
+    let cluster =
+        "[cluster]\nprotocol = \"lww\"\nwrite_back = true\nwrite_back_on = \"mismatch\"\n";
+    shell.write(
+        "w.toml",
+        format!("{cluster}[[nemesis]]\nfault = \"crash\"\nlose_unsynced = true\n"),
+    );
+    shell.quorate("prove w.toml --writers 1 --readers 1 --crashes 1 --quiet").ends(0);
+    shell.quorate("torture w.toml --runs 40 --ops 300 --quiet").ends(0);
+}
+
+#[test]
+fn a_slow_tail_never_passes_however_few_operations_show_it() {
+    let shell = Shell::new();
+    let call =
+        "compare --like etcd --ops 300 --rounds 4 --nemesis healthy --rate 300 --latencies rtt.csv";
+    shell.write("rtt.csv", "rtt_ms\n2\n");
+    shell.quorate(&format!("{call} --save base.json --quiet")).ends(0);
+    for usual in [19, 79, 149] {
+        shell.write("rtt.csv", format!("rtt_ms\n{}100\n", "2\n".repeat(usual)));
+        let called = shell.quorate(&format!("{call} --baseline base.json --max-rounds 4"));
+        assert!(matches!(called.code, Some(1 | 2)), "{}", called.out);
+    }
+}
+
+#[test]
+fn a_limit_on_stale_reads_needs_evidence() {
+    let shell = Shell::new();
+    let call =
+        "compare --like cassandra --read ONE,QUORUM --consistency eventual --rounds 2 --ops 100";
+    for more in [
+        "--max-stale 0",
+        "--max-stale 0.001% --keys 1k",
+        "--max-stale 5% --ycsb c",
+        "--max-stale 5% --nemesis node-down",
+    ] {
+        let json = shell.quorate(&format!("{call} {more} --json")).json();
+        assert_eq!(json["recommendation"]["configuration"]["settings"], "QUORUM/QUORUM", "{more}");
+    }
+}
+
+#[test]
+fn stated_requirements_choose_the_row_or_fail() {
+    let shell = Shell::new();
+    let call = format!("compare --like kafka --write 0,1,all --min-insync 1,2 --rf 3 {SHORT}");
+    let text =
+        shell.short(&format!("{call} --consistency sequential --html p.html")).ends(0).flat();
+    assert!(text.starts_with("✓ Recommended: acks=all min.insync.replicas=2 simulated"), "{text}");
+    assert_eq!(
+        [text.matches("not recommended: ").count(), text.matches("not modelled").count()],
+        [5, 2],
+        "{text}"
+    );
+    let page = fs::read_to_string(shell.path("p.html")).expect("it is written");
+    for part in ["date", "version", "command", "machine"].map(|it| format!("<dt>{it}</dt>")) {
+        assert!(page.contains(&part) && page.contains("Row 6 is recommended: "), "{part}");
+    }
+    let failed = shell.quorate(&format!("{call} --failures 2")).ends(1).out;
+    assert!(failed.starts_with("✗ No settings meet the requirements"), "{failed}");
+}
+
+#[test]
+fn a_run_without_successful_writes_neither_replaces_a_baseline_nor_serves_as_one() {
+    let shell = Shell::new();
+    let call = "compare --like cassandra --read ONE,QUORUM --nemesis healthy --rounds 3";
+    shell.quorate(&format!("{call} --save base.json")).ends(0);
+    let good = shell.json("base.json");
+    for starved in ["--service-time 2ms", "--ops 3"] {
+        shell.quorate(&format!("{call} {starved} --save base.json")).ends(2);
+        assert_eq!(shell.json("base.json"), good, "{starved}");
+    }
+    shell.quorate(&format!("{call} --service-time 2ms --save starved.json")).ends(2);
+    let gated = shell.quorate(&format!("{call} --baseline starved.json --max-rounds 3")).ends(2);
+    assert!(gated.out.contains("the baseline has no p"), "{}", gated.out);
+}
+
+#[test]
+fn limits_on_latency_and_stale_reads_mean_the_same_in_all_three_commands() {
+    let shell = Shell::new();
+    for (required, code) in [
+        ("--max-stale 0", 1),
+        ("--max-stale 0.5", 0),
+        ("--max-latency 1us", 1),
+        ("--max-latency 1s", 0),
+    ] {
+        let asked =
+            format!("mongodb --read local --write majority --consistency eventual {required}");
+        for command in ["explain", "recommend", &format!("compare {SHORT} --rate 500 --like")] {
+            shell.quorate(&format!("{command} {asked}")).ends(code);
+        }
+    }
+}
+
 mod slow {
     use super::*;
-
-    #[test]
-    fn any_setting_takes_a_list_and_nothing_is_added() {
-        let shell = Shell::new();
-        let rows = |options: &str| cells(&shell, &format!("{options} {SHORT}"));
-        let levels = rows("--like cassandra --read one,QUORUM --write ONE,ALL");
-        assert_eq!(names(&levels), ["ONE/ONE", "ONE/ALL", "QUORUM/ONE", "QUORUM/ALL"]);
-        assert_eq!(names(&rows("--like cassandra --read ALL")), ["ALL/QUORUM"]);
-        assert_eq!(rows("--like cassandra --read every").len(), 10);
-        assert_eq!(rows("--like cassandra --read every --rf 2").len(), 9, "THREE is impossible");
-        assert_eq!(names(&rows("--like kafka --write all")), ["acks=all"]);
-        assert_eq!(rows("--like kafka --set acks=every").len(), 3);
-        assert_eq!(rows("--like kafka --min-insync 1,2 --rf 3,5").len(), 4);
-        assert_eq!(rows("--like postgresql --set synchronous_standby_names=a,b").len(), 1);
-        let text = shell
-            .quorate(&format!("compare --like cassandra --read ONE,QUORUM {SHORT}"))
-            .ends(0)
-            .out;
-        assert!(text.contains("\nCassandra, RF 3\n") && text.contains("\nsimulated "), "{text}");
-        assert!(text.contains("Recommended: QUORUM/QUORUM\n") && !text.contains("lww"), "{text}");
-    }
-
-    #[test]
-    fn a_limit_on_latency_lowers_the_highest_rate() {
-        let shell = Shell::new();
-        let highest = |limit: &str| {
-            cells(
-                &shell,
-                &format!("--protocol lww --service-time 300us --rounds 2 --ops 1500 {limit}"),
-            );
-            shell.json("saved.json")["highest_rates"][0]["rate"].as_f64()
-        };
-        let (saturated, limited) = (highest("--sweep"), highest("--max-latency 9ms"));
-        // Each of three nodes has a third of the requests, and four thirds of a message for each, at 325 us on average.
-        assert!(saturated.is_some_and(|rate| (1400.0..1950.0).contains(&rate)), "{saturated:?}");
-        assert!(limited.is_some() && limited < saturated, "{limited:?}");
-        let missed = "compare --protocol lww --service-time 300us --rounds 2 --ops 1500 --max-latency 1ms --json";
-        assert!(shell.quorate(missed).ends(1).json()["highest_rates"][0]["rate"].is_null());
-    }
-
-    #[test]
-    fn reads_that_skip_their_write_back_are_linearizable_in_every_schedule() {
-        let shell = Shell::new();
-        let cluster =
-            "[cluster]\nprotocol = \"lww\"\nwrite_back = true\nwrite_back_on = \"mismatch\"\n";
-        shell.write(
-            "w.toml",
-            format!("{cluster}[[nemesis]]\nfault = \"crash\"\nlose_unsynced = true\n"),
-        );
-        shell.quorate("prove w.toml --writers 1 --readers 1 --crashes 1 --quiet").ends(0);
-        shell.quorate("torture w.toml --runs 40 --ops 300 --quiet").ends(0);
-    }
-
-    #[test]
-    fn a_slow_tail_never_passes_however_few_operations_show_it() {
-        let shell = Shell::new();
-        let call = "compare --like etcd --ops 300 --rounds 4 --nemesis healthy --rate 300 --latencies rtt.csv";
-        shell.write("rtt.csv", "rtt_ms\n2\n");
-        shell.quorate(&format!("{call} --save base.json --quiet")).ends(0);
-        for usual in [19, 79, 149] {
-            shell.write("rtt.csv", format!("rtt_ms\n{}100\n", "2\n".repeat(usual)));
-            let called = shell.quorate(&format!("{call} --baseline base.json --max-rounds 4"));
-            assert!(matches!(called.code, Some(1 | 2)), "{}", called.out);
-        }
-    }
-
-    #[test]
-    fn a_limit_on_stale_reads_needs_evidence() {
-        let shell = Shell::new();
-        let call = "compare --like cassandra --read ONE,QUORUM --consistency eventual --rounds 2 --ops 100";
-        for more in [
-            "--max-stale 0",
-            "--max-stale 0.001% --keys 1k",
-            "--max-stale 5% --ycsb c",
-            "--max-stale 5% --nemesis node-down",
-        ] {
-            let json = shell.quorate(&format!("{call} {more} --json")).json();
-            assert_eq!(
-                json["recommendation"]["configuration"]["settings"], "QUORUM/QUORUM",
-                "{more}"
-            );
-        }
-    }
-
-    #[test]
-    fn stated_requirements_choose_the_row_or_fail() {
-        let shell = Shell::new();
-        let call = format!("compare --like kafka --write 0,1,all --min-insync 1,2 --rf 3 {SHORT}");
-        let text =
-            shell.short(&format!("{call} --consistency sequential --html p.html")).ends(0).flat();
-        assert!(
-            text.starts_with("✓ Recommended: acks=all min.insync.replicas=2 simulated"),
-            "{text}"
-        );
-        assert_eq!(
-            [text.matches("not recommended: ").count(), text.matches("not modelled").count()],
-            [5, 2],
-            "{text}"
-        );
-        let page = fs::read_to_string(shell.path("p.html")).expect("it is written");
-        for part in ["date", "version", "command", "machine"].map(|it| format!("<dt>{it}</dt>")) {
-            assert!(page.contains(&part) && page.contains("Row 6 is recommended: "), "{part}");
-        }
-        let failed = shell.quorate(&format!("{call} --failures 2")).ends(1).out;
-        assert!(failed.starts_with("✗ No settings meet the requirements"), "{failed}");
-    }
 
     #[test]
     fn an_interrupted_comparison_does_not_replace_a_baseline() {
@@ -387,39 +413,6 @@ mod slow {
         assert!(finish(child).ends(2).err.contains("base.json stays as it is"));
         assert_eq!(fs::read_to_string(shell.path("base.json")).expect("it is there"), "complete");
         assert!(shell.json("base.json.partial")["cells"].is_array());
-    }
-
-    #[test]
-    fn a_run_without_successful_writes_neither_replaces_a_baseline_nor_serves_as_one() {
-        let shell = Shell::new();
-        let call = "compare --like cassandra --read ONE,QUORUM --nemesis healthy --rounds 3";
-        shell.quorate(&format!("{call} --save base.json")).ends(0);
-        let good = shell.json("base.json");
-        for starved in ["--service-time 2ms", "--ops 3"] {
-            shell.quorate(&format!("{call} {starved} --save base.json")).ends(2);
-            assert_eq!(shell.json("base.json"), good, "{starved}");
-        }
-        shell.quorate(&format!("{call} --service-time 2ms --save starved.json")).ends(2);
-        let gated =
-            shell.quorate(&format!("{call} --baseline starved.json --max-rounds 3")).ends(2);
-        assert!(gated.out.contains("the baseline has no p"), "{}", gated.out);
-    }
-
-    #[test]
-    fn limits_on_latency_and_stale_reads_mean_the_same_in_all_three_commands() {
-        let shell = Shell::new();
-        for (required, code) in [
-            ("--max-stale 0", 1),
-            ("--max-stale 0.5", 0),
-            ("--max-latency 1us", 1),
-            ("--max-latency 1s", 0),
-        ] {
-            let asked =
-                format!("mongodb --read local --write majority --consistency eventual {required}");
-            for command in ["explain", "recommend", &format!("compare {SHORT} --rate 500 --like")] {
-                shell.quorate(&format!("{command} {asked}")).ends(code);
-            }
-        }
     }
 }
 

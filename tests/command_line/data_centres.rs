@@ -28,52 +28,45 @@ fn guarantees_within_and_across_data_centres_are_explained() {
     assert!(text.contains("without dc2                works                   fails"), "{text}");
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn runs_agree_with_the_explained_guarantees() {
-        let shell = Shell::new();
-        for (levels, across) in [
-            ("--read LOCAL_QUORUM --write LOCAL_QUORUM", "invalid"),
-            ("--read LOCAL_QUORUM --write EACH_QUORUM", ""),
-            ("--read LOCAL_SERIAL --write LOCAL_SERIAL", "invalid"),
-            ("--read SERIAL --write SERIAL", "valid"),
-        ] {
-            let run =
-                format!("run --like {EVEN} {levels} --expect promise --seed 1 --ops 3000 --json");
-            let json = shell.quorate(&run).ends(0).json();
-            let verdict = json["verdict"].as_str().expect("a verdict");
-            assert!(across.is_empty() || verdict == across, "{levels}: {verdict}");
-        }
+#[test]
+fn runs_agree_with_the_explained_guarantees() {
+    let shell = Shell::new();
+    for (levels, across) in [
+        ("--read LOCAL_QUORUM --write LOCAL_QUORUM", "invalid"),
+        ("--read LOCAL_QUORUM --write EACH_QUORUM", ""),
+        ("--read LOCAL_SERIAL --write LOCAL_SERIAL", "invalid"),
+        ("--read SERIAL --write SERIAL", "valid"),
+    ] {
+        let run = format!("run --like {EVEN} {levels} --expect promise --seed 1 --ops 3000 --json");
+        let json = shell.quorate(&run).ends(0).json();
+        let verdict = json["verdict"].as_str().expect("a verdict");
+        assert!(across.is_empty() || verdict == across, "{levels}: {verdict}");
     }
+}
 
-    #[test]
-    fn every_combination_of_replication_factors_and_levels_is_valid() {
-        let shell = Shell::new();
-        for rf in ["dc1=3", "dc1=3,dc2=1", "eu-west=1,us=1", "a=3,b=3,c=3", "a=5,b=2"] {
-            for level in ["ONE", "TWO", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM"]
-            {
-                shell
-                    .quorate(&format!("explain cassandra --rf {rf} --read {level} --write {level}"))
-                    .ends(0);
-            }
-            for level in ["SERIAL", "LOCAL_SERIAL"] {
-                shell
-                    .quorate(&format!("explain scylla --rf {rf} --read {level} --write {level}"))
-                    .ends(0);
-            }
-            let write =
-                shell.quorate(&format!("explain cassandra --rf {rf} --read ONE --write ANY"));
-            write.ends(0);
+#[test]
+fn every_combination_of_replication_factors_and_levels_is_valid() {
+    let shell = Shell::new();
+    for rf in ["dc1=3", "dc1=3,dc2=1", "eu-west=1,us=1", "a=3,b=3,c=3", "a=5,b=2"] {
+        for level in ["ONE", "TWO", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM"] {
+            shell
+                .quorate(&format!("explain cassandra --rf {rf} --read {level} --write {level}"))
+                .ends(0);
         }
-        for (wrong, expected) in [
-            ("--rf a=1,b=1 --read THREE", "more replicas"),
-            ("--rf a=1,b=1 --read ANY", "ANY"),
-            ("--rf a=1,b=1 --read MOST", "EACH_QUORUM"),
-        ] {
-            let error = shell.quorate(&format!("explain cassandra {wrong}")).ends(254).err;
-            assert!(error.contains(expected), "{error}");
+        for level in ["SERIAL", "LOCAL_SERIAL"] {
+            shell
+                .quorate(&format!("explain scylla --rf {rf} --read {level} --write {level}"))
+                .ends(0);
         }
+        let write = shell.quorate(&format!("explain cassandra --rf {rf} --read ONE --write ANY"));
+        write.ends(0);
+    }
+    for (wrong, expected) in [
+        ("--rf a=1,b=1 --read THREE", "more replicas"),
+        ("--rf a=1,b=1 --read ANY", "ANY"),
+        ("--rf a=1,b=1 --read MOST", "EACH_QUORUM"),
+    ] {
+        let error = shell.quorate(&format!("explain cassandra {wrong}")).ends(254).err;
+        assert!(error.contains(expected), "{error}");
     }
 }

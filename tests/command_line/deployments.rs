@@ -4,6 +4,7 @@ use quorate_databases::MODELLED_SYSTEMS;
 use serde_json::{Value, json};
 
 use super::{Shell, project};
+use crate::size::full_or;
 
 /// The options for files of the real programs.
 fn from(files: &str) -> String {
@@ -212,178 +213,157 @@ fn text_and_json_agree(shell: &Shell, arguments: &str) -> bool {
     true
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn an_unsafe_change_gets_steps_and_a_command_that_shows_it() {
-        for (arguments, steps) in [
-            ("cassandra --change rf=5", &["to 4", "repair", "to 5", "repair"][..]),
-            (
-                "cassandra --read ONE --write ONE --change read=QUORUM --change write=QUORUM",
-                &["read at QUORUM", "write at QUORUM", "repair"],
-            ),
-            (
-                "cassandra --read ONE --write ALL --change read=QUORUM --change write=QUORUM",
-                &["read at QUORUM", "write at QUORUM"],
-            ),
-            (
-                "cassandra --rf a=3 --read LOCAL_QUORUM --write LOCAL_QUORUM --change rf=a=3,b=3",
-                &["a=3,b=3", "rebuild", "use b"],
-            ),
-            ("etcd --change rf=5", &["to 4", "caught up", "to 5"]),
-        ] {
-            let change = answer(arguments, 1)["change"].take();
-            let found = change["steps"].as_array().expect("there are steps");
-            let is_alike = |(found, step): (&Value, &&str)| {
-                found.as_str().is_some_and(|text| text.contains(step))
-            };
-            assert!(
-                found.len() == steps.len() && found.iter().zip(steps).all(is_alike),
-                "{arguments}: {found:?}"
-            );
-            let command = change["hazard"]["command"].as_str().expect("the simulator shows it");
-            Shell::new().quorate(&command["quorate ".len()..]).ends(0);
-        }
-        answer("kafka --min-insync 2 --change rf=5", 0);
-        answer("kafka --min-insync 2 --change rf=5 --change min.insync.replicas=4", 1);
-        answer("etcd --change read=serializable", 1);
-        answer("kafka --min-insync 2 --change min.insync.replicas=1", 1);
-        answer("cassandra --down n1 --change write=ALL", 1);
-    }
-
-    #[test]
-    fn the_gate_fails_for_each_requirement_that_is_missed() {
-        for (arguments, unmet) in [
-            ("kafka --min-insync 2 --failures 1", None),
-            ("kafka --min-insync 2 --failures 2", Some("failures")),
-            ("kafka --min-insync 2 --failures 1 --down n1", Some("failures")),
-            ("kafka --failures 1", Some("durability")),
-            ("kafka --failures 1 --may-lose-writes", None),
-            ("cassandra --consistency linearizable", Some("consistency")),
-            (
-                "cassandra --read QUORUM --write QUORUM --consistency weakly-regular --nodes 6 --rf 3 --racks 3 --lose-rack",
-                None,
-            ),
-            ("cassandra --lose-rack", Some("rack")),
-            ("etcd --rf a=2,b=1 --lose-data-centre", Some("data-centre")),
-            ("cassandra --set durable_writes=false --failures 1", Some("durability")),
-            (
-                "cassandra --read QUORUM --write QUORUM --nodes 2 --rf 3 --failures 1",
-                Some("failures"),
-            ),
-            (
-                "mongodb --rf 2 --node a:role=arbiter --write majority --failures 1",
-                Some("failures"),
-            ),
-            (
-                "cassandra --rf a=3,b=1 --read QUORUM --write LOCAL_QUORUM --clients-in a --lose-data-centre --may-lose-writes",
-                Some("data-centre"),
-            ),
-            ("etcd --max-latency 1us --rounds 1", Some("latency")),
-        ] {
-            let answer = answer(arguments, unmet.is_some().into());
-            assert_eq!(answer["unmet"][0]["requirement"].as_str(), unmet, "{arguments}");
-        }
-    }
-
-    #[test]
-    fn every_command_takes_a_deployment() {
-        let shell = Shell::new();
-        let nodes = "[[nodes]]\ncount = 6\nrack = [\"a\", \"b\", \"c\"]\n";
-        shell.write(
-            "d.toml",
-            format!(
-                "system = \"cassandra\"\nrf = 3\n[settings]\nread = \"ONE\"\nwrite = \"ONE\"\n{nodes}"
-            ),
-        );
-        assert!(shell.quorate("explain d.toml").ends(0).out.contains("ONE/ONE, on 6 nodes"));
-        shell.quorate("recommend --from d.toml --consistency eventual --lose-rack --may-lose-writes --rounds 1").ends(0);
-        for command in [
-            "run --ops 2000 --seed 1 --expect promise",
-            "prove --states 200000 --expect stale-read",
-            "torture --runs 2 --ops 300 --expect promise",
-        ] {
-            let called = shell.quorate(&format!("{command} --from d.toml")).ends(0);
-            assert!(called.err.contains("without the other nodes"), "{command}: {}", called.err);
-        }
-        let called = shell.quorate("compare --from d.toml --rounds 1 --nemesis healthy --ops 200");
-        assert!(called.out.contains("A full repair ends"), "{called:#?}");
-    }
-
-    #[test]
-    fn a_recommendation_is_for_the_partitions_of_all_topics() {
-        let shell = Shell::new();
-        let topic =
-            |name, nodes| format!("[[datasets]]\nname = \"{name}\"\npartitions = [{nodes}]\n");
-        let topics =
-            topic("apart", "['n1', 'n2', 'n3']") + &topic("together", "['n1', 'n4', 'n7']");
-        shell.write(
-            "d.toml",
-            format!("system = 'kafka'\n[[nodes]]\ncount = 7\nrack = ['a', 'b', 'c']\n{topics}"),
-        );
-        let arguments =
-            "recommend --from d.toml --consistency eventual --lose-rack --controllers 3 --rounds 1";
-        shell.quorate(&format!("{arguments} --only apart")).ends(0);
-        shell.quorate(arguments).ends(1);
-    }
-
-    #[test]
-    fn what_is_recommended_is_confirmed_by_its_command() {
-        let shell = Shell::new();
-        let out = shell.quorate("recommend cassandra --read SERIAL --rounds 1").ends(0).out;
-        let words: Vec<&str> = out.split_whitespace().collect();
-        let command = words
-            .iter()
-            .skip_while(|word| **word != "quorate")
-            .skip(1)
-            .filter(|word| **word != "\\");
-        shell
-            .quorate(&format!(
-                "{} --seed 1 --ops 2000",
-                command.copied().collect::<Vec<_>>().join(" ")
-            ))
-            .ends(0);
-        shell.quorate("recommend cassandra --read QUORUM --write ONE --rounds 1").ends(1);
-        shell.quorate("recommend etcd --rf 2 --failures 1 --rounds 1").ends(1);
-    }
-
-    #[test]
-    fn recommend_goes_on_after_finalists_that_miss_a_limit() {
-        let shell = Shell::new();
-        shell.write("rtt.csv", "rtt_ms,us,eu,ap\nus,1,80,150\neu,80,1,220\nap,150,220,1\n");
-        shell.quorate("recommend cassandra --rf us=3,eu=3,ap=2 --consistency eventual --max-stale 0.01 --latencies rtt.csv").ends(0);
-    }
-
-    #[test]
-    fn text_and_json_agree_for_the_defaults() {
-        let shell = Shell::new();
+#[test]
+fn an_unsafe_change_gets_steps_and_a_command_that_shows_it() {
+    for (arguments, steps) in [
+        ("cassandra --change rf=5", &["to 4", "repair", "to 5", "repair"][..]),
+        (
+            "cassandra --read ONE --write ONE --change read=QUORUM --change write=QUORUM",
+            &["read at QUORUM", "write at QUORUM", "repair"],
+        ),
+        (
+            "cassandra --read ONE --write ALL --change read=QUORUM --change write=QUORUM",
+            &["read at QUORUM", "write at QUORUM"],
+        ),
+        (
+            "cassandra --rf a=3 --read LOCAL_QUORUM --write LOCAL_QUORUM --change rf=a=3,b=3",
+            &["a=3,b=3", "rebuild", "use b"],
+        ),
+        ("etcd --change rf=5", &["to 4", "caught up", "to 5"]),
+    ] {
+        let change = answer(arguments, 1)["change"].take();
+        let found = change["steps"].as_array().expect("there are steps");
+        let is_alike =
+            |(found, step): (&Value, &&str)| found.as_str().is_some_and(|text| text.contains(step));
         assert!(
-            MODELLED_SYSTEMS
-                .iter()
-                .all(|system| text_and_json_agree(&shell, &format!("{} --rf 2", system.name)))
+            found.len() == steps.len() && found.iter().zip(steps).all(is_alike),
+            "{arguments}: {found:?}"
         );
-        assert!(text_and_json_agree(
-            &shell,
-            "cassandra --rf a=3,b=3 --read LOCAL_QUORUM --write ANY"
-        ));
+        let command = change["hazard"]["command"].as_str().expect("the simulator shows it");
+        Shell::new().quorate(&command["quorate ".len()..]).ends(0);
     }
+    answer("kafka --min-insync 2 --change rf=5", 0);
+    answer("kafka --min-insync 2 --change rf=5 --change min.insync.replicas=4", 1);
+    answer("etcd --change read=serializable", 1);
+    answer("kafka --min-insync 2 --change min.insync.replicas=1", 1);
+    answer("cassandra --down n1 --change write=ALL", 1);
+}
 
-    #[test]
-    fn text_and_json_agree_for_every_setting() {
-        let shell = Shell::new();
-        for (system, (rf, n)) in MODELLED_SYSTEMS.iter().flat_map(|system| {
-            [("1", 1), ("3", 3), ("4", 4), ("a=3,b=2", 5)].map(|rf| (system, rf))
-        }) {
-            let values = system.settings.iter().flat_map(|setting| {
-                setting.values(n).map(|value| format!("--set {}={value}", setting.option))
-            });
-            let values =
-                values.filter(|value| value.matches(' ').count() == 1).chain([String::new()]);
-            let valid = values.filter(|value| {
-                text_and_json_agree(&shell, format!("{} --rf {rf} {value}", system.name).trim())
-            });
-            assert!(valid.count() > 0, "{} --rf {rf}", system.name);
-        }
+#[test]
+fn the_gate_fails_for_each_requirement_that_is_missed() {
+    for (arguments, unmet) in [
+        ("kafka --min-insync 2 --failures 1", None),
+        ("kafka --min-insync 2 --failures 2", Some("failures")),
+        ("kafka --min-insync 2 --failures 1 --down n1", Some("failures")),
+        ("kafka --failures 1", Some("durability")),
+        ("kafka --failures 1 --may-lose-writes", None),
+        ("cassandra --consistency linearizable", Some("consistency")),
+        (
+            "cassandra --read QUORUM --write QUORUM --consistency weakly-regular --nodes 6 --rf 3 --racks 3 --lose-rack",
+            None,
+        ),
+        ("cassandra --lose-rack", Some("rack")),
+        ("etcd --rf a=2,b=1 --lose-data-centre", Some("data-centre")),
+        ("cassandra --set durable_writes=false --failures 1", Some("durability")),
+        ("cassandra --read QUORUM --write QUORUM --nodes 2 --rf 3 --failures 1", Some("failures")),
+        ("mongodb --rf 2 --node a:role=arbiter --write majority --failures 1", Some("failures")),
+        (
+            "cassandra --rf a=3,b=1 --read QUORUM --write LOCAL_QUORUM --clients-in a --lose-data-centre --may-lose-writes",
+            Some("data-centre"),
+        ),
+        ("etcd --max-latency 1us --rounds 1", Some("latency")),
+    ] {
+        let answer = answer(arguments, unmet.is_some().into());
+        assert_eq!(answer["unmet"][0]["requirement"].as_str(), unmet, "{arguments}");
+    }
+}
+
+#[test]
+fn every_command_takes_a_deployment() {
+    let shell = Shell::new();
+    let nodes = "[[nodes]]\ncount = 6\nrack = [\"a\", \"b\", \"c\"]\n";
+    shell.write(
+        "d.toml",
+        format!(
+            "system = \"cassandra\"\nrf = 3\n[settings]\nread = \"ONE\"\nwrite = \"ONE\"\n{nodes}"
+        ),
+    );
+    assert!(shell.quorate("explain d.toml").ends(0).out.contains("ONE/ONE, on 6 nodes"));
+    shell.quorate("recommend --from d.toml --consistency eventual --lose-rack --may-lose-writes --rounds 1").ends(0);
+    for command in [
+        "run --ops 2000 --seed 1 --expect promise",
+        "prove --states 200000 --expect stale-read",
+        "torture --runs 2 --ops 300 --expect promise",
+    ] {
+        let called = shell.quorate(&format!("{command} --from d.toml")).ends(0);
+        assert!(called.err.contains("without the other nodes"), "{command}: {}", called.err);
+    }
+    let called = shell.quorate("compare --from d.toml --rounds 1 --nemesis healthy --ops 200");
+    assert!(called.out.contains("A full repair ends"), "{called:#?}");
+}
+
+#[test]
+fn a_recommendation_is_for_the_partitions_of_all_topics() {
+    let shell = Shell::new();
+    let topic = |name, nodes| format!("[[datasets]]\nname = \"{name}\"\npartitions = [{nodes}]\n");
+    let topics = topic("apart", "['n1', 'n2', 'n3']") + &topic("together", "['n1', 'n4', 'n7']");
+    shell.write(
+        "d.toml",
+        format!("system = 'kafka'\n[[nodes]]\ncount = 7\nrack = ['a', 'b', 'c']\n{topics}"),
+    );
+    let arguments =
+        "recommend --from d.toml --consistency eventual --lose-rack --controllers 3 --rounds 1";
+    shell.quorate(&format!("{arguments} --only apart")).ends(0);
+    shell.quorate(arguments).ends(1);
+}
+
+#[test]
+fn what_is_recommended_is_confirmed_by_its_command() {
+    let shell = Shell::new();
+    let out = shell.quorate("recommend cassandra --read SERIAL --rounds 1").ends(0).out;
+    let words: Vec<&str> = out.split_whitespace().collect();
+    let command =
+        words.iter().skip_while(|word| **word != "quorate").skip(1).filter(|word| **word != "\\");
+    shell
+        .quorate(&format!("{} --seed 1 --ops 2000", command.copied().collect::<Vec<_>>().join(" ")))
+        .ends(0);
+    shell.quorate("recommend cassandra --read QUORUM --write ONE --rounds 1").ends(1);
+    shell.quorate("recommend etcd --rf 2 --failures 1 --rounds 1").ends(1);
+}
+
+#[test]
+fn recommend_goes_on_after_finalists_that_miss_a_limit() {
+    let shell = Shell::new();
+    shell.write("rtt.csv", "rtt_ms,us,eu,ap\nus,1,80,150\neu,80,1,220\nap,150,220,1\n");
+    let line = "recommend cassandra --rf us=3,eu=3,ap=2 --consistency eventual --max-stale 0.01 --latencies rtt.csv";
+    shell.quorate(&format!("{line} {}", full_or("", "--rounds 2 --ops 300"))).ends(0);
+}
+
+#[test]
+fn text_and_json_agree_for_the_defaults() {
+    let shell = Shell::new();
+    assert!(
+        MODELLED_SYSTEMS
+            .iter()
+            .all(|system| text_and_json_agree(&shell, &format!("{} --rf 2", system.name)))
+    );
+    assert!(text_and_json_agree(&shell, "cassandra --rf a=3,b=3 --read LOCAL_QUORUM --write ANY"));
+}
+
+#[test]
+fn text_and_json_agree_for_every_setting() {
+    let shell = Shell::new();
+    for (system, (rf, n)) in MODELLED_SYSTEMS
+        .iter()
+        .flat_map(|system| [("1", 1), ("3", 3), ("4", 4), ("a=3,b=2", 5)].map(|rf| (system, rf)))
+    {
+        let values = system.settings.iter().flat_map(|setting| {
+            setting.values(n).map(|value| format!("--set {}={value}", setting.option))
+        });
+        let values = values.filter(|value| value.matches(' ').count() == 1).chain([String::new()]);
+        let valid = values.filter(|value| {
+            text_and_json_agree(&shell, format!("{} --rf {rf} {value}", system.name).trim())
+        });
+        assert!(valid.count() > 0, "{} --rf {rf}", system.name);
     }
 }

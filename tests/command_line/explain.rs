@@ -453,23 +453,19 @@ fn inapplicable_options_are_rejected_with_an_alternative() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn fault_tolerance_and_quorums_agree_with_the_guarantee() {
-        let explained = |arguments: &str| {
-            Shell::new().quorate(&format!("explain {arguments} --json")).ends(0).json()
-        };
-        let all_in_sync = explained("kafka --min-insync 3");
-        assert_eq!(all_in_sync["survives"], json!({ "reads": 2, "writes": 0 }));
-        assert_eq!(all_in_sync["quorums"], json!(null), "the leader orders all writes");
-        let waits_for_all = explained("redis --write 2");
-        assert_eq!(waits_for_all["promise"]["condition"], "eventual");
-        let primaries = explained("riak --pr 2 --pw 2");
-        assert_eq!(primaries["quorums"]["reads_meet_writes"]["always"], true);
-        assert_eq!(explained("riak")["quorums"], json!(null), "any node counts");
-        let remedies = &explained("mongodb --write 1")["remedies"];
-        assert_eq!(remedies[1]["arguments"], json!(["--rf", "3", "--read", "linearizable"]));
-    }
+#[test]
+fn fault_tolerance_and_quorums_agree_with_the_guarantee() {
+    let explained = |arguments: &str| {
+        Shell::new().quorate(&format!("explain {arguments} --json")).ends(0).json()
+    };
+    let all_in_sync = explained("kafka --min-insync 3");
+    assert_eq!(all_in_sync["survives"], json!({ "reads": 2, "writes": 0 }));
+    assert_eq!(all_in_sync["quorums"], json!(null), "the leader orders all writes");
+    let waits_for_all = explained("redis --write 2");
+    assert_eq!(waits_for_all["promise"]["condition"], "eventual");
+    let primaries = explained("riak --pr 2 --pw 2");
+    assert_eq!(primaries["quorums"]["reads_meet_writes"]["always"], true);
+    assert_eq!(explained("riak")["quorums"], json!(null), "any node counts");
+    let remedies = &explained("mongodb --write 1")["remedies"];
+    assert_eq!(remedies[1]["arguments"], json!(["--rf", "3", "--read", "linearizable"]));
 }

@@ -284,186 +284,178 @@ fn a_failure_names_its_cause() {
     ]);
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn an_unknown_fact_is_inconclusive_until_what_it_names_settles_it() {
+    check(&[
+        ("--from members --failures 1", 2, "endpoint status"),
+        ("--from members --restart", 2, "whether all nodes are up"),
+        ("--from members --change rf=4", 2, "--down none"),
+        ("--from members --restart --down none", 0, "takes 3 rounds"),
+        ("--from members healthy --restart", 0, "takes 3 rounds"),
+        ("--from statuses --failures 1", 2, "add `etcdctl member list`"),
+        ("--from statuses members --restart", 0, "y, then z, then x"),
+        ("--from conf --failures 1", 2, "rs.status()"),
+        ("--from topic --failures 1", 2, "kafka-metadata-quorum.sh"),
+        ("--from topic --failures 0", 0, "Meets all"),
+        ("--from topic quorum --failures 1", 0, "Meets all"),
+        ("--from topic --controllers 3 --failures 1 --down none", 0, "Meets all"),
+        ("--from topic zoo.cfg --failures 1 --down none", 0, "Meets all"),
+        ("--from plain quorum b1 --failures 1", 2, "of every broker"),
+        ("--from plain quorum b1 b2 b3 --failures 1", 0, "Meets all"),
+        ("--from UN --failures 1", 2, "DESCRIBE SCHEMA"),
+        ("--from UN --failures 1 --rf eu=3 --read QUORUM --write QUORUM", 0, "Meets all"),
+        ("--from UN ks.cql auth.cql --only app --failures 1", 2, "add cassandra.yaml"),
+        (
+            "--from UN ks.cql auth.cql open.yaml --only app --failures 1 --read QUORUM --write QUORUM",
+            0,
+            "Meets all",
+        ),
+        ("--from pg.conf --failures 1", 2, "no-failover"),
+        ("--from pg.conf --failures 1 --set no-failover=off", 0, "Meets all"),
+        ("--from pg-more.conf --failures 0", 2, "add local.conf"),
+        ("--from pg-more.conf local.conf --failures 0", 0, "Meets all"),
+        ("--from zoo.cfg --nemesis power-failure --failures 1", 2, "forceSync"),
+        ("--from members healthy first behind --failures 1", 0, "Meets all"),
+        ("--from members healthy first diverged --failures 1", 2, "have the same data"),
+        ("--from archived.conf --failures 1 --set no-failover=off", 2, "can become the primary"),
+        (
+            "--from r1.conf r2.conf r3.conf s.conf --failures 0 --may-lose-writes",
+            2,
+            "describe 3 servers",
+        ),
+        ("--from topic lagging --failures 1", 2, "a controller lags"),
+        ("--from topic lagging --restart --down none", 2, "a controller lags"),
+        ("--from topic lagging --failures 0", 0, "Meets all"),
+        ("--from topic lagging --failures 1 --down 3", 1, "losing one more node"),
+        ("--from two.conf --sentinels 2", 0, "on 4 nodes"),
+        ("--from two.conf --restart --set min-replicas-to-write=0", 2, "role=voter+sentinel"),
+        (
+            "--from two.conf --failures 1 --may-lose-writes --node a:role=primary+sentinel",
+            1,
+            "losing one node",
+        ),
+        ("--from topic zoo.cfg --controllers 3 --failures 2 --down none", 1, "on 6 nodes"),
+        ("--from topic quorum streams --failures 1", 2, "describe __transaction_state"),
+        (
+            "--from patroni.conf --rf 3 --set patroni=synchronous_mode_strict --failures 1",
+            2,
+            "--controllers",
+        ),
+        (
+            "--from patroni.conf --rf 3 --set patroni=synchronous_mode_strict --controllers 3 --failures 1",
+            0,
+            "Meets all",
+        ),
+    ]);
+}
 
-    #[test]
-    fn an_unknown_fact_is_inconclusive_until_what_it_names_settles_it() {
-        check(&[
-            ("--from members --failures 1", 2, "endpoint status"),
-            ("--from members --restart", 2, "whether all nodes are up"),
-            ("--from members --change rf=4", 2, "--down none"),
-            ("--from members --restart --down none", 0, "takes 3 rounds"),
-            ("--from members healthy --restart", 0, "takes 3 rounds"),
-            ("--from statuses --failures 1", 2, "add `etcdctl member list`"),
-            ("--from statuses members --restart", 0, "y, then z, then x"),
-            ("--from conf --failures 1", 2, "rs.status()"),
-            ("--from topic --failures 1", 2, "kafka-metadata-quorum.sh"),
-            ("--from topic --failures 0", 0, "Meets all"),
-            ("--from topic quorum --failures 1", 0, "Meets all"),
-            ("--from topic --controllers 3 --failures 1 --down none", 0, "Meets all"),
-            ("--from topic zoo.cfg --failures 1 --down none", 0, "Meets all"),
-            ("--from plain quorum b1 --failures 1", 2, "of every broker"),
-            ("--from plain quorum b1 b2 b3 --failures 1", 0, "Meets all"),
-            ("--from UN --failures 1", 2, "DESCRIBE SCHEMA"),
-            ("--from UN --failures 1 --rf eu=3 --read QUORUM --write QUORUM", 0, "Meets all"),
-            ("--from UN ks.cql auth.cql --only app --failures 1", 2, "add cassandra.yaml"),
-            (
-                "--from UN ks.cql auth.cql open.yaml --only app --failures 1 --read QUORUM --write QUORUM",
-                0,
-                "Meets all",
-            ),
-            ("--from pg.conf --failures 1", 2, "no-failover"),
-            ("--from pg.conf --failures 1 --set no-failover=off", 0, "Meets all"),
-            ("--from pg-more.conf --failures 0", 2, "add local.conf"),
-            ("--from pg-more.conf local.conf --failures 0", 0, "Meets all"),
-            ("--from zoo.cfg --nemesis power-failure --failures 1", 2, "forceSync"),
-            ("--from members healthy first behind --failures 1", 0, "Meets all"),
-            ("--from members healthy first diverged --failures 1", 2, "have the same data"),
-            (
-                "--from archived.conf --failures 1 --set no-failover=off",
-                2,
-                "can become the primary",
-            ),
-            (
-                "--from r1.conf r2.conf r3.conf s.conf --failures 0 --may-lose-writes",
-                2,
-                "describe 3 servers",
-            ),
-            ("--from topic lagging --failures 1", 2, "a controller lags"),
-            ("--from topic lagging --restart --down none", 2, "a controller lags"),
-            ("--from topic lagging --failures 0", 0, "Meets all"),
-            ("--from topic lagging --failures 1 --down 3", 1, "losing one more node"),
-            ("--from two.conf --sentinels 2", 0, "on 4 nodes"),
-            ("--from two.conf --restart --set min-replicas-to-write=0", 2, "role=voter+sentinel"),
-            (
-                "--from two.conf --failures 1 --may-lose-writes --node a:role=primary+sentinel",
-                1,
-                "losing one node",
-            ),
-            ("--from topic zoo.cfg --controllers 3 --failures 2 --down none", 1, "on 6 nodes"),
-            ("--from topic quorum streams --failures 1", 2, "describe __transaction_state"),
-            (
-                "--from patroni.conf --rf 3 --set patroni=synchronous_mode_strict --failures 1",
-                2,
-                "--controllers",
-            ),
-            (
-                "--from patroni.conf --rf 3 --set patroni=synchronous_mode_strict --controllers 3 --failures 1",
-                0,
-                "Meets all",
-            ),
-        ]);
-    }
+#[test]
+fn every_line_that_matters_is_understood_or_refused() {
+    check(&[
+        ("--from UN ks.cql --failures 1 --read QUORUM --write QUORUM", 0, "Meets all"),
+        ("--from XN ks.cql --failures 1", 1, "down 10.1.0.4"),
+        ("--from DS ks.cql --restart", 1, "down 10.1.0.4"),
+        ("--from DJ ks.cql --restart", 1, "No rolling restart"),
+        ("--from QQ ks.cql", 254, "QQ:6: found"),
+        ("--from owns --failures 1", 1, "RF eu=2"),
+        ("--from alter.cql UN ks.cql --failures 1", 1, "RF eu=2"),
+        ("--from UN ks.cql synonym.cql --failures 1", 1, "(tmp)"),
+        (
+            "--from UN racks.cql all.cql --failures 1 --read QUORUM --write QUORUM",
+            0,
+            "scylla RF eu=3",
+        ),
+        ("--from init.js --failures 1", 0, "mongodb 3 nodes"),
+        ("--from init.js arbiter.js --failures 1", 1, "mongodb 4 nodes"),
+        ("--from plain quorum producer --failures 1", 1, "no effect in a client"),
+        ("--from topic quorum hasty --failures 1", 1, "acks=1"),
+        ("--from topic env", 254, "env:2: found"),
+        ("--from one-line.cfg", 254, "one-line.cfg:1: found"),
+        ("--from values.yaml", 254, "helm template"),
+        ("--from my.cnf", 254, "Galera"),
+        ("--from pg-altered.conf", 254, "pg-altered.conf:2: found"),
+        ("--from cnpg.conf --failures 1", 1, "postgresql 2 nodes"),
+        ("--from patroni.conf --failures 0", 1, "synchronous_mode_strict"),
+        ("--from redis.conf --details", 0, "appendonly=yes (redis.conf:4)"),
+    ]);
+}
 
-    #[test]
-    fn every_line_that_matters_is_understood_or_refused() {
-        check(&[
-            ("--from UN ks.cql --failures 1 --read QUORUM --write QUORUM", 0, "Meets all"),
-            ("--from XN ks.cql --failures 1", 1, "down 10.1.0.4"),
-            ("--from DS ks.cql --restart", 1, "down 10.1.0.4"),
-            ("--from DJ ks.cql --restart", 1, "No rolling restart"),
-            ("--from QQ ks.cql", 254, "QQ:6: found"),
-            ("--from owns --failures 1", 1, "RF eu=2"),
-            ("--from alter.cql UN ks.cql --failures 1", 1, "RF eu=2"),
-            ("--from UN ks.cql synonym.cql --failures 1", 1, "(tmp)"),
-            (
-                "--from UN racks.cql all.cql --failures 1 --read QUORUM --write QUORUM",
-                0,
-                "scylla RF eu=3",
-            ),
-            ("--from init.js --failures 1", 0, "mongodb 3 nodes"),
-            ("--from init.js arbiter.js --failures 1", 1, "mongodb 4 nodes"),
-            ("--from plain quorum producer --failures 1", 1, "no effect in a client"),
-            ("--from topic quorum hasty --failures 1", 1, "acks=1"),
-            ("--from topic env", 254, "env:2: found"),
-            ("--from one-line.cfg", 254, "one-line.cfg:1: found"),
-            ("--from values.yaml", 254, "helm template"),
-            ("--from my.cnf", 254, "Galera"),
-            ("--from pg-altered.conf", 254, "pg-altered.conf:2: found"),
-            ("--from cnpg.conf --failures 1", 1, "postgresql 2 nodes"),
-            ("--from patroni.conf --failures 0", 1, "synchronous_mode_strict"),
-            ("--from redis.conf --details", 0, "appendonly=yes (redis.conf:4)"),
-        ]);
-    }
+#[test]
+fn plans_start_from_the_cluster_as_it_is_and_never_get_worse() {
+    check(&[
+        ("etcd --rf 3 --change rf=4", 0, "etcdctl member add new1 --learner"),
+        ("etcd --rf 5 --down n2 --change rf=6", 1, "1. remove the dead member n2"),
+        ("etcd --rf 5 --down n1,n2 --change rf=4", 0, "remove the dead member"),
+        ("etcd --rf 1 --change rf=2", 1, "learner first"),
+        ("zookeeper --rf 3 --down n1,n2 --change rf=5", 1, "cannot be made now"),
+        ("mongodb --rf 5 --change rf=3", 1, "members to 4"),
+        ("mongodb --rf 7 --change rf=8", 254, "at most 7"),
+        ("etcd --rf a=1,b=1,c=1 --change rf=a=2,b=1,c=1", 1, "losing region a"),
+        ("etcd --rf a=1,b=1,c=1 --change rf=a=2,b=2,c=1", 1, "after step 3, losing region a"),
+        ("cassandra --nodes 9 --racks 3 --rf 3 --change rf=4", 1, "losing rack"),
+        ("cassandra --rf 3 --down n2 --change rf=4", 1, "1. bring n2 back"),
+        (
+            "cassandra --rf 3 --change write=SERIAL --change read=SERIAL",
+            1,
+            "lightweight transactions",
+        ),
+        (
+            "cassandra --rf 3 --read ALL --write ONE --down n1 --change write=ALL",
+            1,
+            "cannot be made now",
+        ),
+        (
+            "kafka --min-insync 3 --down n1 --change min.insync.replicas=2",
+            0,
+            "1. set min.insync.replicas=2. Change it in the configuration of the topic",
+        ),
+        ("zookeeper --change forceSync=no", 1, "power failure"),
+        ("scylla --rf 5 --read ONE --write ONE --change rf=3", 1, "factor to 4"),
+        ("ceph --rf 4 --min-insync 2 --change rf=2", 1, "losing one disk"),
+        ("ceph --rf 3 --min-insync 2 --change rf=6", 0, "set min_size=2"),
+        ("--from unclean quorum --restart", 1, "in sync: 2"),
+        ("galera --rf 3 --node n2:weight=0 --node n3:weight=0 --restart", 1, "need n1"),
+        ("redis --rf 3 --restart", 0, "n2, then n3, then n1"),
+    ]);
+}
 
-    #[test]
-    fn plans_start_from_the_cluster_as_it_is_and_never_get_worse() {
-        check(&[
-            ("etcd --rf 3 --change rf=4", 0, "etcdctl member add new1 --learner"),
-            ("etcd --rf 5 --down n2 --change rf=6", 1, "1. remove the dead member n2"),
-            ("etcd --rf 5 --down n1,n2 --change rf=4", 0, "remove the dead member"),
-            ("etcd --rf 1 --change rf=2", 1, "learner first"),
-            ("zookeeper --rf 3 --down n1,n2 --change rf=5", 1, "cannot be made now"),
-            ("mongodb --rf 5 --change rf=3", 1, "members to 4"),
-            ("mongodb --rf 7 --change rf=8", 254, "at most 7"),
-            ("etcd --rf a=1,b=1,c=1 --change rf=a=2,b=1,c=1", 1, "losing region a"),
-            ("etcd --rf a=1,b=1,c=1 --change rf=a=2,b=2,c=1", 1, "after step 3, losing region a"),
-            ("cassandra --nodes 9 --racks 3 --rf 3 --change rf=4", 1, "losing rack"),
-            ("cassandra --rf 3 --down n2 --change rf=4", 1, "1. bring n2 back"),
-            (
-                "cassandra --rf 3 --change write=SERIAL --change read=SERIAL",
-                1,
-                "lightweight transactions",
-            ),
-            (
-                "cassandra --rf 3 --read ALL --write ONE --down n1 --change write=ALL",
-                1,
-                "cannot be made now",
-            ),
-            (
-                "kafka --min-insync 3 --down n1 --change min.insync.replicas=2",
-                0,
-                "1. set min.insync.replicas=2. Change it in the configuration of the topic",
-            ),
-            ("zookeeper --change forceSync=no", 1, "power failure"),
-            ("scylla --rf 5 --read ONE --write ONE --change rf=3", 1, "factor to 4"),
-            ("ceph --rf 4 --min-insync 2 --change rf=2", 1, "losing one disk"),
-            ("ceph --rf 3 --min-insync 2 --change rf=6", 0, "set min_size=2"),
-            ("--from unclean quorum --restart", 1, "in sync: 2"),
-            ("galera --rf 3 --node n2:weight=0 --node n3:weight=0 --restart", 1, "need n1"),
-            ("redis --rf 3 --restart", 0, "n2, then n3, then n1"),
-        ]);
-    }
-
-    #[test]
-    fn rules_are_no_more_generous_than_their_systems() {
-        check(&[
-            ("--from pg-four.conf --rf 4 --set no-failover=off --failures 1", 0, "Meets all"),
-            (
-                "--from pg-four.conf --rf 4 --set no-failover=off --failures 2",
-                1,
-                "the cluster goes on without them",
-            ),
-            (
-                "--from pg-four.conf --rf 4 --set no-failover=off --failures 2 --may-lose-writes",
-                0,
-                "Meets all",
-            ),
-            ("mongodb --rf 2 --consistency regular", 1, "weak regularity"),
-            ("mongodb --rf 8 --failures 3", 0, "Meets all"),
-            ("mongodb --rf 11 --failures 4", 1, "losing 4 nodes"),
-            ("hbase --nodes 8 --failures 3", 1, "losing 3 nodes"),
-            (
-                "postgresql --rf 3 --node n3:role=passive --set synchronous_standby_names=n3 --failures 0",
-                1,
-                "a failover can lose",
-            ),
-            ("glusterfs --rf 2", 0, "quorum-type=none"),
-            ("riak --nodes 6 --rf 3 --failures 1", 1, "losing one disk"),
-            ("riak --nodes 6 --rf 3 --set node_confirms=2 --failures 1", 0, "Meets all"),
-            ("riak --nodes 3 --rf 3 --pw 2 --restart", 1, "same node"),
-            (
-                "redis --rf 2 --with no-failover --read replica --set replica-serve-stale-data=no --down n1",
-                0,
-                "reads and writes fail",
-            ),
-            (
-                "nats --set sync_interval=always --set storage=memory --nemesis crash --failures 1",
-                1,
-                "only in memory",
-            ),
-            ("ceph --rf 11", 254, "at most 10"),
-        ]);
-    }
+#[test]
+fn rules_are_no_more_generous_than_their_systems() {
+    check(&[
+        ("--from pg-four.conf --rf 4 --set no-failover=off --failures 1", 0, "Meets all"),
+        (
+            "--from pg-four.conf --rf 4 --set no-failover=off --failures 2",
+            1,
+            "the cluster goes on without them",
+        ),
+        (
+            "--from pg-four.conf --rf 4 --set no-failover=off --failures 2 --may-lose-writes",
+            0,
+            "Meets all",
+        ),
+        ("mongodb --rf 2 --consistency regular", 1, "weak regularity"),
+        ("mongodb --rf 8 --failures 3", 0, "Meets all"),
+        ("mongodb --rf 11 --failures 4", 1, "losing 4 nodes"),
+        ("hbase --nodes 8 --failures 3", 1, "losing 3 nodes"),
+        (
+            "postgresql --rf 3 --node n3:role=passive --set synchronous_standby_names=n3 --failures 0",
+            1,
+            "a failover can lose",
+        ),
+        ("glusterfs --rf 2", 0, "quorum-type=none"),
+        ("riak --nodes 6 --rf 3 --failures 1", 1, "losing one disk"),
+        ("riak --nodes 6 --rf 3 --set node_confirms=2 --failures 1", 0, "Meets all"),
+        ("riak --nodes 3 --rf 3 --pw 2 --restart", 1, "same node"),
+        (
+            "redis --rf 2 --with no-failover --read replica --set replica-serve-stale-data=no --down n1",
+            0,
+            "reads and writes fail",
+        ),
+        (
+            "nats --set sync_interval=always --set storage=memory --nemesis crash --failures 1",
+            1,
+            "only in memory",
+        ),
+        ("ceph --rf 11", 254, "at most 10"),
+    ]);
 }

@@ -433,54 +433,49 @@ fn the_clients_in_a_report_of_etcd_form_one_history() {
     }
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn large_histories_are_read_in_blocks_with_correct_line_numbers() {
+    let shell = Shell::new();
+    let lines = large();
+    shell.write("large.jsonl", lines.concat());
+    let called = shell.quorate("check large.jsonl").ends(0);
+    let expected = "\nlarge.jsonl: valid (100000 operations on 1 key in 200000 events, jsonl)\n";
+    assert!(called.out.contains(expected), "{}", called.out);
 
-    #[test]
-    fn large_histories_are_read_in_blocks_with_correct_line_numbers() {
-        let shell = Shell::new();
-        let lines = large();
-        shell.write("large.jsonl", lines.concat());
-        let called = shell.quorate("check large.jsonl").ends(0);
-        let expected =
-            "\nlarge.jsonl: valid (100000 operations on 1 key in 200000 events, jsonl)\n";
-        assert!(called.out.contains(expected), "{}", called.out);
+    let cut = lines.concat();
+    shell.write("cut.jsonl", &cut[..cut.len() - 5]);
+    let called = shell.quorate("check cut.jsonl").ends(2);
+    let expected = "the file ends in the middle of line 200000: checked up to there";
+    assert!(called.out.contains(expected), "{}", called.out);
 
-        let cut = lines.concat();
-        shell.write("cut.jsonl", &cut[..cut.len() - 5]);
-        let called = shell.quorate("check cut.jsonl").ends(2);
-        let expected = "the file ends in the middle of line 200000: checked up to there";
-        assert!(called.out.contains(expected), "{}", called.out);
-
-        let damaged = |line: usize, text: &str| {
-            let mut lines = large();
-            lines[line - 1] = format!("{text}\n");
-            shell.write("damaged.jsonl", lines.concat());
-            shell.quorate("check damaged.jsonl").ends(254).err
-        };
-        assert_eq!(
-            damaged(150_000, "{\"index\":7}"),
-            "quorate: damaged.jsonl: line 150000: field `type`: missing; found `index`; expected invoke, ok, \
+    let damaged = |line: usize, text: &str| {
+        let mut lines = large();
+        lines[line - 1] = format!("{text}\n");
+        shell.write("damaged.jsonl", lines.concat());
+        shell.quorate("check damaged.jsonl").ends(254).err
+    };
+    assert_eq!(
+        damaged(150_000, "{\"index\":7}"),
+        "quorate: damaged.jsonl: line 150000: field `type`: missing; found `index`; expected invoke, ok, \
              fail or info, or `start` and `end` of a whole operation, or --field type=NAME if it has \
              another name\n"
-        );
-        // The index is only wrong relative to events in other blocks.
-        let last = lines[199_999].replace("\"index\":199999", "\"index\":3");
-        assert_eq!(
-            damaged(200_000, last.trim_end()),
-            "quorate: damaged.jsonl: line 200000: field `index`: index 3 follows index 199998; expected \
+    );
+    // The index is only wrong relative to events in other blocks.
+    let last = lines[199_999].replace("\"index\":199999", "\"index\":3");
+    assert_eq!(
+        damaged(200_000, last.trim_end()),
+        "quorate: damaged.jsonl: line 200000: field `index`: index 3 follows index 199998; expected \
              increasing indices: the order of the events is their real-time order\n"
-        );
-        // The first of two errors is reported.
-        let mut lines = large();
-        lines[20_000] = "first\n".to_owned();
-        lines[190_000] = "second\n".to_owned();
-        shell.write("twice.jsonl", lines.concat());
-        let called = shell.quorate("check twice.jsonl").ends(254);
-        assert!(called.err.starts_with("quorate: twice.jsonl: line 20001: "), "{}", called.err);
-        let streamed = shell.quorate("check twice.jsonl --stream").ends(254);
-        assert_eq!(streamed.err, called.err);
-        let called = shell.quorate("check cut.jsonl --stream").ends(2);
-        assert!(called.out.contains(expected), "{}", called.out);
-    }
+    );
+    // The first of two errors is reported.
+    let mut lines = large();
+    lines[20_000] = "first\n".to_owned();
+    lines[190_000] = "second\n".to_owned();
+    shell.write("twice.jsonl", lines.concat());
+    let called = shell.quorate("check twice.jsonl").ends(254);
+    assert!(called.err.starts_with("quorate: twice.jsonl: line 20001: "), "{}", called.err);
+    let streamed = shell.quorate("check twice.jsonl --stream").ends(254);
+    assert_eq!(streamed.err, called.err);
+    let called = shell.quorate("check cut.jsonl --stream").ends(2);
+    assert!(called.out.contains(expected), "{}", called.out);
 }

@@ -37,38 +37,32 @@ fn names_in_a_workload_file_ignore_case() {
     assert_eq!(results[0], results[1]);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn a_command_means_the_same_in_capitals_and_with_spaces() {
-        for command in COMMANDS {
-            let shell = Shell::new();
-            let plain = shell.quorate(&command.replace('!', ""));
-            // Any verdict will do, since the other spelling must give the same one. Two equal errors would prove nothing.
-            assert!(matches!(plain.code, Some(0..=2)), "{command}: {plain:#?}");
-            let words = command.split(' ').map(|word| {
-                word.strip_prefix('!')
-                    .map_or(word.to_owned(), str::to_uppercase)
-                    .replace(',', " , ")
-            });
-            let other = shell.command("").args(words).output().expect("it starts");
-            let [out, err] = [&other.stdout, &other.stderr].map(|it| String::from_utf8_lossy(it));
-            assert_eq!(other.status.code(), plain.code, "{command}: {err}");
-            // The next command keeps the user's spelling.
-            let respelled = |line: &str| {
-                if line.trim_start().starts_with("quorate ") {
-                    line.to_lowercase().replace(" , ", ",").replace('\'', "")
-                } else {
-                    line.to_owned()
-                }
-            };
-            // Run directories are named after the time.
-            let timeless = |text: &str| -> Vec<String> {
-                let text = super::super::next::unwrapped(text);
-                text.lines().filter(|line| !line.contains("store/")).map(respelled).collect()
-            };
-            assert_eq!(timeless(&out), timeless(&plain.out), "{command}");
-        }
+#[test]
+fn a_command_means_the_same_in_capitals_and_with_spaces() {
+    for command in COMMANDS {
+        let shell = Shell::new();
+        let plain = shell.quorate(&command.replace('!', ""));
+        // Any verdict will do, since the other spelling must give the same one. Two equal errors would prove nothing.
+        assert!(matches!(plain.code, Some(0..=2)), "{command}: {plain:#?}");
+        let words = command.split(' ').map(|word| {
+            word.strip_prefix('!').map_or(word.to_owned(), str::to_uppercase).replace(',', " , ")
+        });
+        let other = shell.command("").args(words).output().expect("it starts");
+        let [out, err] = [&other.stdout, &other.stderr].map(|it| String::from_utf8_lossy(it));
+        assert_eq!(other.status.code(), plain.code, "{command}: {err}");
+        // The next command keeps the user's spelling.
+        let respelled = |line: &str| {
+            if line.trim_start().starts_with("quorate ") {
+                line.to_lowercase().replace(" , ", ",").replace('\'', "")
+            } else {
+                line.to_owned()
+            }
+        };
+        // Run directories are named after the time.
+        let timeless = |text: &str| -> Vec<String> {
+            let text = super::next::unwrapped(text);
+            text.lines().filter(|line| !line.contains("store/")).map(respelled).collect()
+        };
+        assert_eq!(timeless(&out), timeless(&plain.out), "{command}");
     }
 }

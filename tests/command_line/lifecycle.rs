@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::runbooks::{LOSSES, draw};
 use crate::shell::Shell;
+use crate::size::full_or;
 
 fn explained(shell: &Shell, workload: &str) -> Value {
     shell.quorate(&format!("explain {workload} --json")).json()["promise"].clone()
@@ -112,9 +113,9 @@ fn run_random_runbooks(seeds: std::ops::Range<u64>) -> [u32; 2] {
 }
 
 #[test]
-fn a_few_random_runbooks_keep_what_their_analysis_guarantees() {
-    let counts = run_random_runbooks(0..30);
-    assert!(counts.iter().all(|count| *count >= 2), "{counts:?}");
+fn random_runbooks_keep_what_their_analysis_guarantees() {
+    let counts = run_random_runbooks(0..full_or(1000, 30));
+    assert!(counts.iter().all(|count| *count >= full_or(62, 2)), "{counts:?}");
 }
 
 #[test]
@@ -276,30 +277,19 @@ fn a_write_on_two_nodes_is_never_lost_with_one_disk_whatever_the_reads_reach() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn each_loss_shows_without_its_remedy_and_explain_agrees() {
-        let shell = Shell::new();
-        let all = LOSSES.iter().flat_map(|(loss, remedy)| [(*loss, false), (*remedy, true)]);
-        for (name, holds) in all.chain([("members", true)]) {
-            let workload = format!("lifecycle/{name}");
-            let promise = explained(&shell, &workload);
-            assert_eq!(promise["condition"] == "linearizable", holds, "{name}: {promise}");
-            assert!(holds || promise["remedy"].is_string(), "{name}: {promise}");
-            for seed in 1..=2 {
-                let run =
-                    shell.quorate(&format!("run {workload} --seed {seed} --json")).ends(0).json();
-                assert_eq!(run["verdict"], if holds { "valid" } else { "invalid" }, "{name}");
-                assert_eq!(run["promise"]["condition"], promise["condition"], "{name}");
-            }
+#[test]
+fn each_loss_shows_without_its_remedy_and_explain_agrees() {
+    let shell = Shell::new();
+    let all = LOSSES.iter().flat_map(|(loss, remedy)| [(*loss, false), (*remedy, true)]);
+    for (name, holds) in all.chain([("members", true)]) {
+        let workload = format!("lifecycle/{name}");
+        let promise = explained(&shell, &workload);
+        assert_eq!(promise["condition"] == "linearizable", holds, "{name}: {promise}");
+        assert!(holds || promise["remedy"].is_string(), "{name}: {promise}");
+        for seed in 1..=full_or(2, 1) {
+            let run = shell.quorate(&format!("run {workload} --seed {seed} --json")).ends(0).json();
+            assert_eq!(run["verdict"], if holds { "valid" } else { "invalid" }, "{name}");
+            assert_eq!(run["promise"]["condition"], promise["condition"], "{name}");
         }
-    }
-
-    #[test]
-    fn many_random_runbooks_keep_what_their_analysis_guarantees() {
-        let counts = run_random_runbooks(30..1000);
-        assert!(counts.iter().all(|count| *count >= 60), "{counts:?}");
     }
 }

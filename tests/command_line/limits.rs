@@ -150,26 +150,22 @@ fn several_histories_share_one_headline() {
     assert_eq!(headline("good.jsonl missing.jsonl", 254), expected);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn results_do_not_depend_on_the_number_of_threads() {
-        let shell = Shell::new();
-        let keys =
-            [(HARD, true), (EASY, false), (HARD - 4, true), (6, true), (7, false), (HARD, false)];
-        shell.write("h.jsonl", appends::history(3, &keys));
-        for options in ["--budget 100k", "--budget 100k --consistency all", "--budget 100k,1MiB"] {
-            let call = format!("check h.jsonl --json {options}");
-            let with = |threads: &str| {
-                let mut command = shell.command(&call);
-                let output = command.env("RAYON_NUM_THREADS", threads).output().expect("it starts");
-                String::from_utf8(output.stdout).expect("it prints text")
-            };
-            let one = with("1");
-            assert!(one.contains("invalid"), "{one}");
-            assert_eq!(one, with("4"));
-            assert_eq!(one, with("4"));
-        }
+#[test]
+fn results_do_not_depend_on_the_number_of_threads() {
+    let shell = Shell::new();
+    let keys =
+        [(HARD, true), (EASY, false), (HARD - 4, true), (6, true), (7, false), (HARD, false)];
+    shell.write("h.jsonl", appends::history(3, &keys));
+    for options in ["--budget 100k", "--budget 100k --consistency all", "--budget 100k,1MiB"] {
+        let call = format!("check h.jsonl --json {options}");
+        let with = |threads: &str| {
+            let mut command = shell.command(&call);
+            let output = command.env("RAYON_NUM_THREADS", threads).output().expect("it starts");
+            String::from_utf8(output.stdout).expect("it prints text")
+        };
+        let one = with("1");
+        assert!(one.contains("invalid"), "{one}");
+        assert_eq!(one, with("4"));
+        assert_eq!(one, with("4"));
     }
 }

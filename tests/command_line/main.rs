@@ -98,6 +98,8 @@ mod runs;
 mod screen;
 mod shards;
 mod shell;
+#[path = "../common/size.rs"]
+mod size;
 #[path = "../common/skip.rs"]
 mod skip;
 #[cfg(target_os = "linux")]

@@ -66,18 +66,30 @@ fn reading_stops_before_memory_runs_out() {
     }
 }
 
+#[test]
+fn a_run_that_cannot_fit_is_refused_before_it_begins() {
+    for (cap, name) in [(LITTLE, "ulimit -d"), ("-v 1500000", "ulimit -v")] {
+        let shell = Shell::new();
+        let called = shell.capped(cap, "run --ops 20M --time-limit 100h --seed 1").ends(254);
+        assert_says(&called.err, &["20000000 operations", name, "--record-only", "--stream"]);
+        assert!(!shell.path("store").exists());
+    }
+}
+
+#[test]
+fn only_bytes_that_are_given_limit_reading() {
+    const AMPLE: &str = "-d 2000000";
+    for command in ["check", "report"] {
+        let called =
+            on_compressed(2000, AMPLE, &format!("{command} h.zst --budget 1M,40MiB")).ends(254);
+        assert_says(&called.err, &["40 MiB of --budget", "--stream"]);
+    }
+    // Nothing is read in this history, so it is inconclusive.
+    on_compressed(50, AMPLE, "check h.zst --budget 1M").ends(2);
+}
+
 mod slow {
     use super::*;
-
-    #[test]
-    fn a_run_that_cannot_fit_is_refused_before_it_begins() {
-        for (cap, name) in [(LITTLE, "ulimit -d"), ("-v 1500000", "ulimit -v")] {
-            let shell = Shell::new();
-            let called = shell.capped(cap, "run --ops 20M --time-limit 100h --seed 1").ends(254);
-            assert_says(&called.err, &["20000000 operations", name, "--record-only", "--stream"]);
-            assert!(!shell.path("store").exists());
-        }
-    }
 
     #[test]
     fn a_run_of_unknown_length_stops_while_it_can_be_checked() {
@@ -97,17 +109,5 @@ mod slow {
         // It exits at once if it grows much further before it notices.
         assert!(matches!(called.code, Some(2 | 254)), "{called:#?}");
         assert_says(&called.err, &["stopping for lack of memory", "ulimit -d"]);
-    }
-
-    #[test]
-    fn only_bytes_that_are_given_limit_reading() {
-        const AMPLE: &str = "-d 2000000";
-        for command in ["check", "report"] {
-            let called =
-                on_compressed(2000, AMPLE, &format!("{command} h.zst --budget 1M,40MiB")).ends(254);
-            assert_says(&called.err, &["40 MiB of --budget", "--stream"]);
-        }
-        // Nothing is read in this history, so it is inconclusive.
-        on_compressed(50, AMPLE, "check h.zst --budget 1M").ends(2);
     }
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::shell::read_json;
 use super::{Shell, project};
+use crate::size::all_or_each;
 
 fn read(shell: &Shell, path: &str) -> String {
     fs::read_to_string(shell.path(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -104,40 +105,136 @@ fn the_file_of_init_has_its_requirements() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn the_workload_of_init_means_the_same_as_its_options_for_every_database() {
-        let shell = Shell::new();
-        for system in MODELLED_SYSTEMS {
-            let changed = system
-                .settings
-                .iter()
-                .map(|it| (it.name(), it.values(3).last().unwrap().to_string()));
-            let changed = changed.filter(|(_, value)| !value.contains(' '));
-            for options in [String::new()]
-                .into_iter()
-                .chain(changed.map(|(name, value)| format!(" --set {name}={value}")))
-            {
-                let cluster = format!("{} --rf 3{options}", system.name);
-                shell.quorate(&format!("init {cluster} --force")).ends(0);
-                let explain = |subject: &str| {
-                    let out = shell.quorate(&format!("explain {subject} --failures 1 --json")).out;
-                    read_json(out.as_bytes())
-                };
-                let (mut given, written) = (explain(&cluster), explain("quorate.toml"));
-                if given["promise"]["because"].to_string().contains("crashes lose them") {
-                    // The file's crashes then lose what is not on disk, so its remedy must hold for such faults.
-                    given = explain(&format!("{cluster} --nemesis power-failure"));
-                }
-                for field in ["promise", "unmet"] {
-                    assert_eq!(given[field], written[field], "{cluster}");
-                }
-                assert!(given["promise"].is_object(), "{cluster}: {given}");
+#[test]
+fn the_workload_of_init_means_the_same_as_its_options_for_every_database() {
+    let shell = Shell::new();
+    for system in all_or_each(MODELLED_SYSTEMS, 7) {
+        let changed =
+            system.settings.iter().map(|it| (it.name(), it.values(3).last().unwrap().to_string()));
+        let changed = changed.filter(|(_, value)| !value.contains(' '));
+        for options in [String::new()]
+            .into_iter()
+            .chain(changed.map(|(name, value)| format!(" --set {name}={value}")))
+        {
+            let cluster = format!("{} --rf 3{options}", system.name);
+            shell.quorate(&format!("init {cluster} --force")).ends(0);
+            let explain = |subject: &str| {
+                let out = shell.quorate(&format!("explain {subject} --failures 1 --json")).out;
+                read_json(out.as_bytes())
+            };
+            let (mut given, written) = (explain(&cluster), explain("quorate.toml"));
+            if given["promise"]["because"].to_string().contains("crashes lose them") {
+                // The file's crashes then lose what is not on disk, so its remedy must hold for such faults.
+                given = explain(&format!("{cluster} --nemesis power-failure"));
             }
+            for field in ["promise", "unmet"] {
+                assert_eq!(given[field], written[field], "{cluster}");
+            }
+            assert!(given["promise"].is_object(), "{cluster}: {given}");
         }
     }
+}
+
+#[test]
+fn init_writes_a_job_for_gitlab_and_replaces_nothing() {
+    let shell = Shell::new();
+    shell.write(".gitlab-ci.yml", "");
+    let text = shell.quorate("init --source file:///quorate").ends(0).out;
+    assert!(
+        text.starts_with("No database was found") && text.contains("include: .gitlab/quorate.yml"),
+        "{text}"
+    );
+    let job: Value = serde_yaml_ng::from_str(&read(&shell, ".gitlab/quorate.yml")).unwrap();
+    assert_eq!(job[".quorate"]["variables"]["QUORATE_SOURCE"], "file:///quorate");
+    let scripts: Vec<&str> = [&job[".quorate"]["before_script"], &job["quorate"]["script"]]
+        .iter()
+        .flat_map(|it| it.as_array().unwrap())
+        .filter_map(Value::as_str)
+        .collect();
+    assert_eq!(run_job(&shell, &scripts), [0, 0, 0]);
+    shell.write("quorate.toml", "# mine");
+    shell.quorate("init kafka").ends(254);
+    assert_eq!(read(&shell, "quorate.toml"), "# mine");
+}
+
+#[test]
+fn every_command_that_judges_writes_reports_that_agree_with_its_exit_code() {
+    let shell = Shell::new();
+    shell.quorate("init --examples").ends(0);
+    let compare =
+        "compare cassandra --nemesis none --rounds 2 --ops 300 --consistency linearizable";
+    for (call, code) in [
+        ("run cassandra --read ONE --write ONE --ops 500 --seed 1", 1),
+        ("run --ops 20 --seed 1", 2),
+        ("run --ops 2000 --seed 1", 0),
+        ("verify", 0),
+        ("replay", 0),
+        ("check examples/histories/abd-majority.jsonl", 0),
+        ("check examples/histories/new-old-inversion.jsonl", 1),
+        ("check examples/histories/abd-majority.jsonl missing.jsonl", 254),
+        ("explain etcd --failures 1", 0),
+        ("explain etcd --failures 2", 1),
+        ("explain examples/repository/pull-request", 1),
+        ("prove --readers 1", 0),
+        ("prove new-old-inversion --expect linearizable", 1),
+        ("recommend etcd --rounds 2", 0),
+        (&format!("{compare} --read ONE"), 1),
+    ] {
+        let _ = fs::remove_file(shell.path("out.md"));
+        shell.quorate(&format!("{call} --junit out.xml --markdown out.md")).ends(code);
+        let (xml, page) = (read(&shell, "out.xml"), read(&shell, "out.md"));
+        let found = ["<failure", "<error"].map(|tag| xml.contains(tag));
+        assert_eq!(found, [code == 1, code > 1], "{call}: {xml}");
+        assert!(
+            page.lines().next().unwrap().contains(["✓", "✗", "?"][code.min(2) as usize]),
+            "{call}: {page}"
+        );
+    }
+}
+
+#[test]
+fn report_takes_the_latest_run_and_a_run_lasts_its_duration() {
+    let shell = Shell::new();
+    assert!(shell.quorate("report").ends(254).err.contains("no run in the directory"));
+    shell.quorate("run --seed 9 --ops 500 --quiet");
+    let text = shell
+        .quorate(
+            "run --seed 1 --duration 8s --rate 2000 --read-fraction 0.9 --html copy.html --json",
+        )
+        .ends(0)
+        .out;
+    let verdict: Value = serde_json::from_str(&text).unwrap();
+    let count = |name: &str| verdict["evidence"]["outcomes"][name]["ok"].as_f64().unwrap();
+    assert!(
+        verdict["duration_ns"].as_f64().unwrap() >= 8e9 && count("read") > 6.0 * count("write"),
+        "{text}"
+    );
+    assert!(read(&shell, "copy.html").contains("Linearizable"));
+    assert!(shell.quorate("report").ends(0).out.contains("-atomic-n3-r2-w2-1/report.html"));
+}
+
+#[test]
+fn a_finding_is_tested_against_other_settings_of_its_database() {
+    let shell = Shell::new();
+    shell.quorate("torture cassandra --read ONE --expect linearizable --runs 10 --archive nights --seed 1").ends(1);
+    let finding = "nights/findings/cassandra-rf-3-one-quorum.stale-read.toml";
+    shell.quorate(&format!("regress {finding} --like cassandra --read ONE")).ends(1);
+    shell.quorate(&format!("regress {finding} --like cassandra --read QUORUM")).ends(0);
+}
+
+#[test]
+fn the_usual_results_fit_a_screen() {
+    let shell = Shell::new();
+    for system in MODELLED_SYSTEMS {
+        for call in ["explain", "run --ops 1000 --seed 1 --expect promise --like"] {
+            let text = shell.short(&format!("{call} {}", system.name)).out;
+            assert!((5..=50).contains(&text.lines().count()), "{call} {}: {text}", system.name);
+        }
+    }
+}
+
+mod slow {
+    use super::*;
 
     #[test]
     fn the_job_of_init_tests_the_database_of_a_repository() {
@@ -168,105 +265,6 @@ mod slow {
                 read(&shell, "quorate.md")
             );
             assert!(read(&shell, "quorate.xml").contains("kafka"));
-        }
-    }
-
-    #[test]
-    fn init_writes_a_job_for_gitlab_and_replaces_nothing() {
-        let shell = Shell::new();
-        shell.write(".gitlab-ci.yml", "");
-        let text = shell.quorate("init --source file:///quorate").ends(0).out;
-        assert!(
-            text.starts_with("No database was found")
-                && text.contains("include: .gitlab/quorate.yml"),
-            "{text}"
-        );
-        let job: Value = serde_yaml_ng::from_str(&read(&shell, ".gitlab/quorate.yml")).unwrap();
-        assert_eq!(job[".quorate"]["variables"]["QUORATE_SOURCE"], "file:///quorate");
-        let scripts: Vec<&str> = [&job[".quorate"]["before_script"], &job["quorate"]["script"]]
-            .iter()
-            .flat_map(|it| it.as_array().unwrap())
-            .filter_map(Value::as_str)
-            .collect();
-        assert_eq!(run_job(&shell, &scripts), [0, 0, 0]);
-        shell.write("quorate.toml", "# mine");
-        shell.quorate("init kafka").ends(254);
-        assert_eq!(read(&shell, "quorate.toml"), "# mine");
-    }
-
-    #[test]
-    fn every_command_that_judges_writes_reports_that_agree_with_its_exit_code() {
-        let shell = Shell::new();
-        shell.quorate("init --examples").ends(0);
-        let compare =
-            "compare cassandra --nemesis none --rounds 2 --ops 300 --consistency linearizable";
-        for (call, code) in [
-            ("run cassandra --read ONE --write ONE --ops 500 --seed 1", 1),
-            ("run --ops 20 --seed 1", 2),
-            ("run --ops 2000 --seed 1", 0),
-            ("verify", 0),
-            ("replay", 0),
-            ("check examples/histories/abd-majority.jsonl", 0),
-            ("check examples/histories/new-old-inversion.jsonl", 1),
-            ("check examples/histories/abd-majority.jsonl missing.jsonl", 254),
-            ("explain etcd --failures 1", 0),
-            ("explain etcd --failures 2", 1),
-            ("explain examples/repository/pull-request", 1),
-            ("prove --readers 1", 0),
-            ("prove new-old-inversion --expect linearizable", 1),
-            ("recommend etcd --rounds 2", 0),
-            (&format!("{compare} --read ONE"), 1),
-        ] {
-            let _ = fs::remove_file(shell.path("out.md"));
-            shell.quorate(&format!("{call} --junit out.xml --markdown out.md")).ends(code);
-            let (xml, page) = (read(&shell, "out.xml"), read(&shell, "out.md"));
-            let found = ["<failure", "<error"].map(|tag| xml.contains(tag));
-            assert_eq!(found, [code == 1, code > 1], "{call}: {xml}");
-            assert!(
-                page.lines().next().unwrap().contains(["✓", "✗", "?"][code.min(2) as usize]),
-                "{call}: {page}"
-            );
-        }
-    }
-
-    #[test]
-    fn report_takes_the_latest_run_and_a_run_lasts_its_duration() {
-        let shell = Shell::new();
-        assert!(shell.quorate("report").ends(254).err.contains("no run in the directory"));
-        shell.quorate("run --seed 9 --ops 500 --quiet");
-        let text = shell
-            .quorate(
-                "run --seed 1 --duration 8s --rate 2000 --read-fraction 0.9 --html copy.html --json",
-            )
-            .ends(0)
-            .out;
-        let verdict: Value = serde_json::from_str(&text).unwrap();
-        let count = |name: &str| verdict["evidence"]["outcomes"][name]["ok"].as_f64().unwrap();
-        assert!(
-            verdict["duration_ns"].as_f64().unwrap() >= 8e9 && count("read") > 6.0 * count("write"),
-            "{text}"
-        );
-        assert!(read(&shell, "copy.html").contains("Linearizable"));
-        assert!(shell.quorate("report").ends(0).out.contains("-atomic-n3-r2-w2-1/report.html"));
-    }
-
-    #[test]
-    fn a_finding_is_tested_against_other_settings_of_its_database() {
-        let shell = Shell::new();
-        shell.quorate("torture cassandra --read ONE --expect linearizable --runs 10 --archive nights --seed 1").ends(1);
-        let finding = "nights/findings/cassandra-rf-3-one-quorum.stale-read.toml";
-        shell.quorate(&format!("regress {finding} --like cassandra --read ONE")).ends(1);
-        shell.quorate(&format!("regress {finding} --like cassandra --read QUORUM")).ends(0);
-    }
-
-    #[test]
-    fn the_usual_results_fit_a_screen() {
-        let shell = Shell::new();
-        for system in MODELLED_SYSTEMS {
-            for call in ["explain", "run --ops 1000 --seed 1 --expect promise --like"] {
-                let text = shell.short(&format!("{call} {}", system.name)).out;
-                assert!((5..=50).contains(&text.lines().count()), "{call} {}: {text}", system.name);
-            }
         }
     }
 }

@@ -4,6 +4,7 @@ use quorate_databases::MODELLED_SYSTEMS;
 
 use super::Shell;
 use super::shell::Called;
+use crate::size::all_or_each;
 
 /// A text in which each continued command is on one line.
 pub(crate) fn unwrapped(text: &str) -> String {
@@ -32,12 +33,7 @@ pub(crate) fn pasted(shell: &Shell, arguments: &str) -> Called {
 /// Each database with its defaults, and with the first value of each of its levels.
 pub(crate) fn clusters() -> Vec<String> {
     let mut all = Vec::new();
-    // Every commit tries a sample.
-    for system in MODELLED_SYSTEMS.iter().step_by(if std::env::var_os("QUORATE_SAMPLE").is_some() {
-        7
-    } else {
-        1
-    }) {
+    for system in all_or_each(MODELLED_SYSTEMS, 7) {
         let levels = system.settings.iter().filter(|it| ["read", "write"].contains(&it.option));
         let weak = levels.filter_map(|it| {
             Some(format!(
@@ -187,61 +183,56 @@ fn without_its_containers_no_example_contacts_its_addresses() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn the_command_after_a_bad_run_passes_or_decides_it() {
-        let shell = Shell::new();
-        for cluster in clusters() {
-            for length in [20, 3000] {
-                let call =
-                    format!("run --like {cluster} --nemesis partition --ops {length} --seed 1");
-                let answer = pasted(&shell, &call);
-                if matches!(answer.code, Some(1 | 2)) {
-                    let (purpose, next) = suggestion(&call, &answer);
-                    let after = pasted(&shell, &next);
-                    let may_fail = purpose.starts_with("A longer run may decide it");
-                    assert!(
-                        after.code == Some(0) || may_fail && after.code == Some(1),
-                        "{call}: {next}: {after:#?}"
-                    );
-                    assert!(
-                        !purpose.starts_with("These settings guarantee linearizability")
-                            || after.out.starts_with("✓ Linearizable"),
-                        "{next}"
-                    );
-                }
+#[test]
+fn the_command_after_a_bad_run_passes_or_decides_it() {
+    let shell = Shell::new();
+    for cluster in all_or_each(clusters(), 3) {
+        for length in [20, 3000] {
+            let call = format!("run --like {cluster} --nemesis partition --ops {length} --seed 1");
+            let answer = pasted(&shell, &call);
+            if matches!(answer.code, Some(1 | 2)) {
+                let (purpose, next) = suggestion(&call, &answer);
+                let after = pasted(&shell, &next);
+                let may_fail = purpose.starts_with("A longer run may decide it");
+                assert!(
+                    after.code == Some(0) || may_fail && after.code == Some(1),
+                    "{call}: {next}: {after:#?}"
+                );
+                assert!(
+                    !purpose.starts_with("These settings guarantee linearizability")
+                        || after.out.starts_with("✓ Linearizable"),
+                    "{next}"
+                );
             }
         }
     }
+}
 
-    #[test]
-    fn other_commands_lead_to_a_pass_too() {
-        let shell = Shell::new();
-        shell.quorate("init --examples").ends(0);
-        for call in [
-            "run --n 3 --r 1 --w 1 --ops 3000 --seed 1",
-            "run cassandra --cl ONE --ops 3000 --seed 1",
-            "torture cassandra --read ONE --write ONE --expect linearizable --runs 3",
-            "torture riak --expect linearizable --runs 5 --seed 1 --archive nights --max-size 10MB",
-            "explain etcd --nodes 2 --restart",
-            "explain cassandra --dcs 2 --lose-dc",
-            "explain quorums --lose-rack --max-latency 20ms",
-            "explain examples/repository/pull-request",
-            "recommend etcd --rf 3 --failures 2 --rounds 2",
-            "compare cassandra --read ONE,TWO --write ONE --consistency linearizable --nemesis none --rounds 2 --ops 300",
-        ] {
-            let (_, next) = suggestion(call, &shell.quorate(call).ends(1));
-            assert!(!next.contains("--archive"), "a finding could look fixed: {next}");
-            let after = pasted(&shell, &next);
-            assert_eq!(after.code, Some(0), "{call}: {next}: {after:#?}");
-        }
+#[test]
+fn other_commands_lead_to_a_pass_too() {
+    let shell = Shell::new();
+    shell.quorate("init --examples").ends(0);
+    for call in [
+        "run --n 3 --r 1 --w 1 --ops 3000 --seed 1",
+        "run cassandra --cl ONE --ops 3000 --seed 1",
+        "torture cassandra --read ONE --write ONE --expect linearizable --runs 3",
+        "torture riak --expect linearizable --runs 5 --seed 1 --archive nights --max-size 10MB",
+        "explain etcd --nodes 2 --restart",
+        "explain cassandra --dcs 2 --lose-dc",
+        "explain quorums --lose-rack --max-latency 20ms",
+        "explain examples/repository/pull-request",
+        "recommend etcd --rf 3 --failures 2 --rounds 2",
+        "compare cassandra --read ONE,TWO --write ONE --consistency linearizable --nemesis none --rounds 2 --ops 300",
+    ] {
+        let (_, next) = suggestion(call, &shell.quorate(call).ends(1));
+        assert!(!next.contains("--archive"), "a finding could look fixed: {next}");
+        let after = pasted(&shell, &next);
+        assert_eq!(after.code, Some(0), "{call}: {next}: {after:#?}");
     }
+}
 
-    #[test]
-    fn the_command_after_a_short_campaign_decides_it() {
-        let (shell, call) = (Shell::new(), "torture etcd --runs 2 --ops 5");
-        pasted(&shell, &suggestion(call, &shell.quorate(call).ends(2)).1).ends(0);
-    }
+#[test]
+fn the_command_after_a_short_campaign_decides_it() {
+    let (shell, call) = (Shell::new(), "torture etcd --runs 2 --ops 5");
+    pasted(&shell, &suggestion(call, &shell.quorate(call).ends(2)).1).ends(0);
 }

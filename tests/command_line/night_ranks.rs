@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::Shell;
 use super::five_nights::stores;
+use crate::size::all_or_each;
 
 const MODELS: [&str; 5] = ["linearizable", "sequential", "regular", "weakly-regular", "eventual"];
 const SERIAL: &str = "cassandra --rf 3 --read SERIAL --write SERIAL";
@@ -191,70 +192,61 @@ fn every_view_of_each_later_night_says_that_an_entry_can_go() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn nights_order_all_pairs_of_generated_settings_as_explain_does() {
-        let (mut plain, mut cassandra) = (Vec::new(), vec![SERIAL.to_owned()]);
-        for (read, write) in [(1, 2), (2, 2)] {
-            for versions in ["counters", "timestamps"] {
-                for write_back in [true, false] {
-                    plain.push(format!(
+#[test]
+fn nights_order_all_pairs_of_generated_settings_as_explain_does() {
+    let (mut plain, mut cassandra) = (Vec::new(), vec![SERIAL.to_owned()]);
+    for (read, write) in [(1, 2), (2, 2)] {
+        for versions in ["counters", "timestamps"] {
+            for write_back in [true, false] {
+                plain.push(format!(
                         "quorums -n 3 -r {read} -w {write} --set versions={versions} --set write_back={write_back}"
                     ));
-                }
             }
         }
-        for read in ["ONE", "QUORUM", "ALL"] {
-            for write in ["ONE", "QUORUM"] {
-                cassandra.push(format!("cassandra --rf 3 --read {read} --write {write}"));
-            }
-        }
-        assert_ordered_as_by_explain(&plain);
-        assert_ordered_as_by_explain(&cassandra);
     }
-
-    /// Follows the advice of each night for every sequence of three guarantees, of which the two lower ones are accepted.
-    #[test]
-    fn a_night_names_the_entries_that_can_go_and_removing_them_fails_no_night() {
-        let clusters = [SERIAL, QUORUM, ONE];
-        let first = Shell::new();
-        night(&first, SERIAL, "");
-        let mut accepted = BTreeSet::new();
-        for cluster in [QUORUM, ONE] {
-            accepted.extend(
-                worse(&night(&copy_of(&first), cluster, "")).into_iter().map(str::to_owned),
-            );
+    for read in ["ONE", "QUORUM", "ALL"] {
+        for write in ["ONE", "QUORUM"] {
+            cassandra.push(format!("cassandra --rf 3 --read {read} --write {write}"));
         }
-        let with_known = |shell: &Shell, cluster: &str, ids: &BTreeSet<String>| {
-            let entries = ids.iter().map(|id| format!("[[known]]\nid = '{id}'\nreason = 'why'\n"));
-            shell.write("known.toml", entries.collect::<Vec<_>>().concat());
-            night(shell, cluster, "--known known.toml")
-        };
-        let unneeded = |changes: &[Value]| -> BTreeSet<String> {
-            changes
-                .iter()
-                .filter_map(|one| Some(one["unneeded_entry"].as_str()?.to_owned()))
-                .collect()
-        };
-        for second in clusters {
-            let middle = copy_of(&first);
-            let before = with_known(&middle, second, &accepted);
-            assert_eq!(unneeded(&before), [].into(), "an entry may precede its change");
-            for third in clusters {
-                let shell = copy_of(&middle);
-                let gone = unneeded(&with_known(&shell, third, &accepted));
-                if third == SERIAL {
-                    assert!(gone.iter().eq(worse(&before)), "{second}: {gone:?}");
-                }
-                assert!(third != second || gone.is_empty(), "{second}: {gone:?}");
-                let changes = with_known(&shell, third, &(&accepted - &gone));
-                let is_open =
-                    |change: &Value| change["id"].is_string() && change["status"] != "known";
-                assert!(!changes.iter().any(is_open), "{second} -> {third}: {changes:?}");
-                assert_eq!(unneeded(&changes), [].into());
+    }
+    assert_ordered_as_by_explain(&all_or_each(plain, 3));
+    assert_ordered_as_by_explain(&all_or_each(cassandra, 3));
+}
+
+/// Follows the advice of each night for every sequence of three guarantees, of which the two lower ones are accepted.
+#[test]
+fn a_night_names_the_entries_that_can_go_and_removing_them_fails_no_night() {
+    let clusters = [SERIAL, QUORUM, ONE];
+    let first = Shell::new();
+    night(&first, SERIAL, "");
+    let mut accepted = BTreeSet::new();
+    for cluster in [QUORUM, ONE] {
+        accepted
+            .extend(worse(&night(&copy_of(&first), cluster, "")).into_iter().map(str::to_owned));
+    }
+    let with_known = |shell: &Shell, cluster: &str, ids: &BTreeSet<String>| {
+        let entries = ids.iter().map(|id| format!("[[known]]\nid = '{id}'\nreason = 'why'\n"));
+        shell.write("known.toml", entries.collect::<Vec<_>>().concat());
+        night(shell, cluster, "--known known.toml")
+    };
+    let unneeded = |changes: &[Value]| -> BTreeSet<String> {
+        changes.iter().filter_map(|one| Some(one["unneeded_entry"].as_str()?.to_owned())).collect()
+    };
+    for second in clusters {
+        let middle = copy_of(&first);
+        let before = with_known(&middle, second, &accepted);
+        assert_eq!(unneeded(&before), [].into(), "an entry may precede its change");
+        for third in clusters {
+            let shell = copy_of(&middle);
+            let gone = unneeded(&with_known(&shell, third, &accepted));
+            if third == SERIAL {
+                assert!(gone.iter().eq(worse(&before)), "{second}: {gone:?}");
             }
+            assert!(third != second || gone.is_empty(), "{second}: {gone:?}");
+            let changes = with_known(&shell, third, &(&accepted - &gone));
+            let is_open = |change: &Value| change["id"].is_string() && change["status"] != "known";
+            assert!(!changes.iter().any(is_open), "{second} -> {third}: {changes:?}");
+            assert_eq!(unneeded(&changes), [].into());
         }
     }
 }

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::interrupted::{finish, signal};
 use super::{Called, Shell};
+use crate::size::full_or;
 
 const CAMPAIGN: &str = "torture --ops 60 --seed 5";
 
@@ -128,6 +129,23 @@ fn an_interrupted_shard_is_incomplete_until_it_is_resumed() {
     shell.quorate("merge a b --into whole").ends(0);
 }
 
+#[test]
+fn campaign_results_do_not_depend_on_the_number_of_jobs() {
+    let shell = Shell::new();
+    shell.write("one.toml", super::campaigns::STALE);
+    shell.write("raft.toml", "[cluster]\nprotocol = \"raft\"\nmutant = \"keeps-conflicts\"");
+    let result = |jobs: u32| {
+        let call = format!(
+            "torture one.toml raft.toml --ops 120 --runs {} --seed 1 --jobs {jobs} --store s{jobs}",
+            full_or(40, 6)
+        );
+        shell.quorate(&call).ends(1);
+        let text = fs::read_to_string(shell.path(&format!("s{jobs}/result.json")));
+        text.expect("it is written").replace(&format!("s{jobs}/"), "")
+    };
+    assert_eq!(result(1), result(5));
+}
+
 mod slow {
     use super::*;
 
@@ -141,22 +159,6 @@ mod slow {
         assert!(headline.starts_with("? Inconclusive: time limit reached after "), "{headline}");
         shell.quorate(&format!("{CAMPAIGN} --runs 0 --store none")).ends(254);
         assert!(!shell.path("none").exists(), "a store was created");
-    }
-
-    #[test]
-    fn campaign_results_do_not_depend_on_the_number_of_jobs() {
-        let shell = Shell::new();
-        shell.write("one.toml", super::super::campaigns::STALE);
-        shell.write("raft.toml", "[cluster]\nprotocol = \"raft\"\nmutant = \"keeps-conflicts\"");
-        let result = |jobs: u32| {
-            let call = format!(
-                "torture one.toml raft.toml --ops 120 --runs 40 --seed 1 --jobs {jobs} --store s{jobs}"
-            );
-            shell.quorate(&call).ends(1);
-            let text = fs::read_to_string(shell.path(&format!("s{jobs}/result.json")));
-            text.expect("it is written").replace(&format!("s{jobs}/"), "")
-        };
-        assert_eq!(result(1), result(5));
     }
 
     #[test]

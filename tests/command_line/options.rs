@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::{Shell, project};
+use crate::size::all_or_each;
 
 /// Every protocol, and whether it has R and W.
 const PROTOCOLS: [(&str, bool); 14] = [
@@ -158,44 +159,40 @@ fn prove_is_inconclusive_if_no_read_can_complete() {
     shell.quorate("prove --readers 0 --writers 2").ends(2);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn protocol_selects_any_protocol_and_rejects_inapplicable_quorums() {
-        let shell = Shell::new();
-        // The workload sets R, W and write-back, which must not prevent a change of the protocol.
-        let file = project("workloads/first-steps/stale-read.toml");
-        for (protocol, has_quorums) in PROTOCOLS {
-            for (command, rest, label) in [
-                ("run", "--ops 100 --seed 1 --store s", "N=3"),
-                ("prove", "--states 300 --save found.toml", "with N = 3"),
-                ("compare", "--ops 60 --rounds 1 --nemesis healthy", "N = 3"),
-            ] {
-                for workload in ["", &file] {
-                    let call = format!("{command} {workload} --protocol {protocol} {rest}");
-                    let called = shell.quorate(&call);
-                    // Only the choice of the protocol is tested. The verdict of so short a run differs between protocols.
-                    assert!(matches!(called.code, Some(0..=2)), "{call}: {called:#?}");
-                    let label = [
-                        format!("{protocol} {label}"),
-                        format!("{protocol}, {label}"),
-                        format!("{protocol} with N = 3"),
-                    ];
-                    let is_shown = label.iter().any(|label| called.out.contains(label))
-                        || called.out.contains("atomic store") && protocol == "abd";
-                    assert!(is_shown, "{call}: {}", called.out);
-                }
-                let sized = format!("{command} --protocol {protocol} --r 2 --w 2 {rest} --quiet");
-                let called = shell.quorate(&sized);
-                if has_quorums {
-                    // As above, it only matters that the options are accepted.
-                    assert!(matches!(called.code, Some(0..=2)), "{sized}: {called:#?}");
-                } else {
-                    let problem =
-                        format!("quorate: --r: has no effect with protocol {protocol}; expected");
-                    assert!(called.ends(254).err.starts_with(&problem), "{sized}");
-                }
+#[test]
+fn protocol_selects_any_protocol_and_rejects_inapplicable_quorums() {
+    let shell = Shell::new();
+    // The workload sets R, W and write-back, which must not prevent a change of the protocol.
+    let file = project("workloads/first-steps/stale-read.toml");
+    for (protocol, has_quorums) in all_or_each(PROTOCOLS, 5) {
+        for (command, rest, label) in [
+            ("run", "--ops 100 --seed 1 --store s", "N=3"),
+            ("prove", "--states 300 --save found.toml", "with N = 3"),
+            ("compare", "--ops 60 --rounds 1 --nemesis healthy", "N = 3"),
+        ] {
+            for workload in ["", &file] {
+                let call = format!("{command} {workload} --protocol {protocol} {rest}");
+                let called = shell.quorate(&call);
+                // Only the choice of the protocol is tested. The verdict of so short a run differs between protocols.
+                assert!(matches!(called.code, Some(0..=2)), "{call}: {called:#?}");
+                let label = [
+                    format!("{protocol} {label}"),
+                    format!("{protocol}, {label}"),
+                    format!("{protocol} with N = 3"),
+                ];
+                let is_shown = label.iter().any(|label| called.out.contains(label))
+                    || called.out.contains("atomic store") && protocol == "abd";
+                assert!(is_shown, "{call}: {}", called.out);
+            }
+            let sized = format!("{command} --protocol {protocol} --r 2 --w 2 {rest} --quiet");
+            let called = shell.quorate(&sized);
+            if has_quorums {
+                // As above, it only matters that the options are accepted.
+                assert!(matches!(called.code, Some(0..=2)), "{sized}: {called:#?}");
+            } else {
+                let problem =
+                    format!("quorate: --r: has no effect with protocol {protocol}; expected");
+                assert!(called.ends(254).err.starts_with(&problem), "{sized}");
             }
         }
     }

@@ -197,28 +197,24 @@ fn a_report_may_be_in_a_store_that_does_not_exist_yet() {
     assert!(shell.path("ci/j.xml").is_file());
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn every_output_replaces_an_empty_file_and_then_itself() {
-        let shell = of_release("5447476");
-        // A name that is no file name is written into the shrunk workload.
-        fs::rename(shell.path("stored/runs/stale"), shell.path("stored/runs/Stale")).unwrap();
-        // A measurement and the shards of a comparison take a real cluster.
-        let is_real = |(call, option): &(String, String)| {
-            call.starts_with("measure")
-                || call.starts_with("merge") && ["--csv", "--html", "--svg"].contains(&&**option)
-        };
-        for (call, option) in calls_with_outputs(&shell).iter().filter(|one| !is_real(one)) {
-            let call = call.replace("runs/stale", "runs/Stale");
-            shell.write("out", "");
-            for _ in 0..2 {
-                let called = shell.quorate(&format!("{call} {option} out"));
-                // Any verdict will do.
-                assert!(matches!(called.code, Some(0..=2)), "{call} {option}: {called:#?}");
-                assert!(shell.path("out").metadata().unwrap().len() > 0, "{call} {option}");
-            }
+#[test]
+fn every_output_replaces_an_empty_file_and_then_itself() {
+    let shell = of_release("5447476");
+    // A name that is no file name is written into the shrunk workload.
+    fs::rename(shell.path("stored/runs/stale"), shell.path("stored/runs/Stale")).unwrap();
+    // A measurement and the shards of a comparison take a real cluster.
+    let is_real = |(call, option): &(String, String)| {
+        call.starts_with("measure")
+            || call.starts_with("merge") && ["--csv", "--html", "--svg"].contains(&&**option)
+    };
+    for (call, option) in calls_with_outputs(&shell).iter().filter(|one| !is_real(one)) {
+        let call = call.replace("runs/stale", "runs/Stale");
+        shell.write("out", "");
+        for _ in 0..2 {
+            let called = shell.quorate(&format!("{call} {option} out"));
+            // Any verdict will do.
+            assert!(matches!(called.code, Some(0..=2)), "{call} {option}: {called:#?}");
+            assert!(shell.path("out").metadata().unwrap().len() > 0, "{call} {option}");
         }
     }
 }

@@ -201,35 +201,30 @@ fn each_primary_of_redis_cluster_hands_over_to_its_own_replica() {
     assert_says(&shell, "--from other.txt", 254, "patronictl list");
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn each_step_of_each_system_has_a_tested_command_or_only_words_and_a_page() {
-        // These have no vendor that documents how to operate them.
-        const WITHOUT_PAGES: [&str; 5] = ["chubby", "dynamo", "dynamodb", "quorums", "voldemort"];
-        let (shell, tested) = (Shell::new(), table("tests/connect/plan_commands.toml"));
-        let refusal = shell.quorate("explain nothing --rf 3").ends(254).err;
-        let (_, names) = refusal.split_once("expected one of").expect("it lists the systems");
-        let names: Vec<&str> =
-            names.split('.').take(1).flat_map(|all| all.split(',')).map(str::trim).collect();
-        assert!(names.len() > 15, "{refusal}");
-        for system in names {
-            let questions =
-                ["--restart", "--change rf=4", "--change rf=2", "--down n3 --change rf=2"];
-            let steps =
-                questions.map(|asked| plan(&shell, &format!("{system} --rf 3 {asked}"))).concat();
-            assert!(!steps.is_empty(), "{system}");
-            let templates = texts(tested.get(system).into_iter().flat_map(items));
-            for step in &steps {
-                texts([&step["text"], &step["how"]]).into_iter().for_each(assert_only_words);
-                let is_backed = match step["command"].as_str() {
-                    Some(command) => templates.iter().any(|template| fits(template, command)),
-                    None if step["text"].to_string().contains("in all clients") => true,
-                    None => step["pages"][0].is_string() || WITHOUT_PAGES.contains(&system),
-                };
-                assert!(is_backed, "{system}: {step}");
-            }
+#[test]
+fn each_step_of_each_system_has_a_tested_command_or_only_words_and_a_page() {
+    // These have no vendor that documents how to operate them.
+    const WITHOUT_PAGES: [&str; 5] = ["chubby", "dynamo", "dynamodb", "quorums", "voldemort"];
+    let (shell, tested) = (Shell::new(), table("tests/connect/plan_commands.toml"));
+    let refusal = shell.quorate("explain nothing --rf 3").ends(254).err;
+    let (_, names) = refusal.split_once("expected one of").expect("it lists the systems");
+    let names: Vec<&str> =
+        names.split('.').take(1).flat_map(|all| all.split(',')).map(str::trim).collect();
+    assert!(names.len() > 15, "{refusal}");
+    for system in names {
+        let questions = ["--restart", "--change rf=4", "--change rf=2", "--down n3 --change rf=2"];
+        let steps =
+            questions.map(|asked| plan(&shell, &format!("{system} --rf 3 {asked}"))).concat();
+        assert!(!steps.is_empty(), "{system}");
+        let templates = texts(tested.get(system).into_iter().flat_map(items));
+        for step in &steps {
+            texts([&step["text"], &step["how"]]).into_iter().for_each(assert_only_words);
+            let is_backed = match step["command"].as_str() {
+                Some(command) => templates.iter().any(|template| fits(template, command)),
+                None if step["text"].to_string().contains("in all clients") => true,
+                None => step["pages"][0].is_string() || WITHOUT_PAGES.contains(&system),
+            };
+            assert!(is_backed, "{system}: {step}");
         }
     }
 }

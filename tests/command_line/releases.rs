@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::shell::read_json;
 use super::{Shell, project};
+use crate::size::full_or;
 
 const ABD: &str = "workloads/first-steps/majority-abd.toml";
 pub(super) const RELEASES: [&str; 7] =
@@ -52,6 +53,7 @@ fn edit(shell: &Shell, path: &str, from: &str, to: &str) {
 #[test]
 fn nothing_that_a_release_stored_is_broken() {
     let mut runner = Command::new(project("tests/stored/run"));
+    runner.env("QUORATE_SAMPLE", full_or("", "1"));
     let output = runner.arg(env!("CARGO_BIN_EXE_quorate")).output().expect("it needs python3");
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && printed.contains("\n0 of "), "{printed}");
@@ -268,38 +270,33 @@ fn a_run_records_the_build_that_made_it() {
     assert_eq!(info["simulator"], quorate_harness::simulator::REVISION);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn old_campaigns_have_a_page_and_can_be_added_to_an_archive() {
-        for release in RELEASES {
-            let shell = of_release(release);
-            let before = files(&shell.path("stored/campaigns"));
-            let mut runs = 0;
-            for store in ["finished", "killed", "merged"] {
-                shell.quorate(&format!("report stored/campaigns/{store} -o page.html")).ends(0);
-                let rows =
-                    fs::read_to_string(shell.path(&format!("stored/campaigns/{store}/rows.jsonl")));
-                runs += rows.unwrap().matches('\n').count() as u64;
-            }
-            for _ in 0..2 {
-                let all =
-                    "stored/campaigns/finished stored/campaigns/killed stored/campaigns/merged";
-                let called = shell.quorate(&format!("merge {all} --archive nights"));
-                // `killed` is incomplete, and `finished` only has the anomaly that it expects.
-                assert_eq!(called.code, Some(2), "{called:?}");
-            }
-            let stores = super::super::five_nights::stores(&shell);
-            let workloads = stores.iter().map(|it| {
-                read_json(&fs::read(it.join("summary.json")).unwrap())["workloads"].clone()
-            });
-            let counted: u64 = workloads
-                .flat_map(|all| all.as_array().unwrap().clone())
-                .filter_map(|it| it["runs"].as_u64())
-                .sum();
-            assert_eq!((stores.len(), counted), (3, runs), "{release}");
-            assert!(files(&shell.path("stored/campaigns")) == before, "{release}");
+#[test]
+fn old_campaigns_have_a_page_and_can_be_added_to_an_archive() {
+    for release in RELEASES {
+        let shell = of_release(release);
+        let before = files(&shell.path("stored/campaigns"));
+        let mut runs = 0;
+        for store in ["finished", "killed", "merged"] {
+            shell.quorate(&format!("report stored/campaigns/{store} -o page.html")).ends(0);
+            let rows =
+                fs::read_to_string(shell.path(&format!("stored/campaigns/{store}/rows.jsonl")));
+            runs += rows.unwrap().matches('\n').count() as u64;
         }
+        for _ in 0..2 {
+            let all = "stored/campaigns/finished stored/campaigns/killed stored/campaigns/merged";
+            let called = shell.quorate(&format!("merge {all} --archive nights"));
+            // `killed` is incomplete, and `finished` only has the anomaly that it expects.
+            assert_eq!(called.code, Some(2), "{called:?}");
+        }
+        let stores = super::five_nights::stores(&shell);
+        let workloads = stores
+            .iter()
+            .map(|it| read_json(&fs::read(it.join("summary.json")).unwrap())["workloads"].clone());
+        let counted: u64 = workloads
+            .flat_map(|all| all.as_array().unwrap().clone())
+            .filter_map(|it| it["runs"].as_u64())
+            .sum();
+        assert_eq!((stores.len(), counted), (3, runs), "{release}");
+        assert!(files(&shell.path("stored/campaigns")) == before, "{release}");
     }
 }

@@ -683,74 +683,63 @@ fn config_servers_write_with_a_majority_whatever_clients_do() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn against_a_base_only_what_is_worse_fails() {
-        for (before, after) in (1..=5).flat_map(|before| (1..=5).map(move |after| (before, after)))
-        {
-            let shell =
-                with_files(&[("base/compose.yaml", &etcd(before)), ("compose.yaml", &etcd(after))]);
-            let report = shell.quorate("explain --from . --against base --json").json();
-            let has = |rule: &str| open(&report).iter().any(|it| it.starts_with(rule));
-            assert_eq!(
-                has("failures"),
-                before >= 3 && after < 3,
-                "{before} to {after}: {report:#}"
-            );
-            assert!(before > after || open(&report).is_empty(), "{report:#}");
-            let tells = |rule: &str| {
-                report["findings"].as_array().unwrap().iter().any(|it| it["rule"] == rule)
-            };
-            assert_eq!(tells("shrunk"), after < before, "{before} to {after}: {report:#}");
-            assert!(
-                before < 2 || after < before + 2 || tells("unsafe-change"),
-                "{before} to {after}: {report:#}"
-            );
-        }
+#[test]
+fn against_a_base_only_what_is_worse_fails() {
+    for (before, after) in (1..=5).flat_map(|before| (1..=5).map(move |after| (before, after))) {
+        let shell =
+            with_files(&[("base/compose.yaml", &etcd(before)), ("compose.yaml", &etcd(after))]);
+        let report = shell.quorate("explain --from . --against base --json").json();
+        let has = |rule: &str| open(&report).iter().any(|it| it.starts_with(rule));
+        assert_eq!(has("failures"), before >= 3 && after < 3, "{before} to {after}: {report:#}");
+        assert!(before > after || open(&report).is_empty(), "{report:#}");
+        let tells =
+            |rule: &str| report["findings"].as_array().unwrap().iter().any(|it| it["rule"] == rule);
+        assert_eq!(tells("shrunk"), after < before, "{before} to {after}: {report:#}");
+        assert!(
+            before < 2 || after < before + 2 || tells("unsafe-change"),
+            "{before} to {after}: {report:#}"
+        );
     }
+}
 
-    #[test]
-    fn the_risks_of_pods_follow_from_their_rules() {
-        const APART: &str = "affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: \
+#[test]
+fn the_risks_of_pods_follow_from_their_rules() {
+    const APART: &str = "affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: \
                              [{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: etcd } } }] } }";
-        for choice in 0..16 {
-            let [is_apart, is_kept, is_strict, is_large] =
-                [1, 2, 4, 8].map(|bit| choice & bit != 0);
-            let members: Vec<String> = (0..if is_large { 5 } else { 3 })
-                .map(|number| format!("etcd-{number}=http://etcd-{number}.etcd:2380"))
-                .collect();
-            let text = format!(
-                "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: etcd }}\nspec:\n  replicas: {}\n  serviceName: etcd\n  template:\n    \
+    for choice in 0..16 {
+        let [is_apart, is_kept, is_strict, is_large] = [1, 2, 4, 8].map(|bit| choice & bit != 0);
+        let members: Vec<String> = (0..if is_large { 5 } else { 3 })
+            .map(|number| format!("etcd-{number}=http://etcd-{number}.etcd:2380"))
+            .collect();
+        let text = format!(
+            "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: etcd }}\nspec:\n  replicas: {}\n  serviceName: etcd\n  template:\n    \
                  metadata: {{ labels: {{ app: etcd }} }}\n    spec:\n      {}\n      volumes: [{{ name: data, {} }}]\n      containers:\n      \
                  - {{ name: etcd, image: etcd, args: ['--data-dir=/data', '--initial-cluster={}'], volumeMounts: [{{ name: data, mountPath: /data, subPathExpr: $(POD) }}] }}\n\
                  ---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {{ name: etcd }}\n\
                  spec: {{ maxUnavailable: {}, selector: {{ matchLabels: {{ app: etcd }} }} }}\n",
-                members.len(),
-                if is_apart { APART } else { "" },
-                if is_kept { "persistentVolumeClaim: { claimName: data }" } else { "emptyDir: {}" },
-                members.join(","),
-                if is_strict { 1 } else { 2 },
+            members.len(),
+            if is_apart { APART } else { "" },
+            if is_kept { "persistentVolumeClaim: { claimName: data }" } else { "emptyDir: {}" },
+            members.join(","),
+            if is_strict { 1 } else { 2 },
+        );
+        let shell = with_files(&[("etcd.yaml", &text)]);
+        let found = open(&shell.quorate("explain --from . --json").json());
+        let expected = [
+            ("one-machine", !is_apart),
+            ("ephemeral", !is_kept),
+            ("evictions", !is_strict && !is_large),
+        ];
+        for (rule, is_expected) in expected {
+            assert_eq!(
+                found.iter().any(|it| it.starts_with(rule)),
+                is_expected,
+                "{rule} in {found:?} for\n{text}"
             );
-            let shell = with_files(&[("etcd.yaml", &text)]);
-            let found = open(&shell.quorate("explain --from . --json").json());
-            let expected = [
-                ("one-machine", !is_apart),
-                ("ephemeral", !is_kept),
-                ("evictions", !is_strict && !is_large),
-            ];
-            for (rule, is_expected) in expected {
-                assert_eq!(
-                    found.iter().any(|it| it.starts_with(rule)),
-                    is_expected,
-                    "{rule} in {found:?} for\n{text}"
-                );
-            }
-            // The gate for one file agrees.
-            shell
-                .quorate("explain --from etcd.yaml --failures 1")
-                .ends(expected.iter().any(|(_, is_expected)| *is_expected).into());
         }
+        // The gate for one file agrees.
+        shell
+            .quorate("explain --from etcd.yaml --failures 1")
+            .ends(expected.iter().any(|(_, is_expected)| *is_expected).into());
     }
 }

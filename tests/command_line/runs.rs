@@ -234,23 +234,19 @@ fn a_run_that_cannot_be_shrunk_is_reported_as_json() {
     assert!(json["script"].is_null() && json["why"].is_string(), "{json}");
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn the_exit_code_depends_on_the_expected_outcome() {
-        let shell = Shell::new();
-        shell.quorate("run --ops 500 --seed 1").ends(0);
-        shell.quorate("run --ops 500 --seed 1 --expect violation").ends(1);
-        let loose = "run --ops 500 --seed 1 --r 1 --w 1 --nemesis none";
-        shell.quorate(loose).ends(1);
-        shell.quorate(&format!("{loose} --expect violation")).ends(0);
-        shell.quorate(&format!("{loose} --expect stale-read")).ends(0);
-        shell.quorate(&format!("{loose} --expect dirty-read")).ends(1);
-        shell.write("hard.toml", "[clients]\nvalues = 2\nkeys = 1\nops = 500\n");
-        let hard = shell.quorate("run hard.toml --seed 1 --budget 10").ends(2);
-        assert!(hard.out.contains("No verdict: the budget ran out (see --budget)"), "{}", hard.out);
-    }
+#[test]
+fn the_exit_code_depends_on_the_expected_outcome() {
+    let shell = Shell::new();
+    shell.quorate("run --ops 500 --seed 1").ends(0);
+    shell.quorate("run --ops 500 --seed 1 --expect violation").ends(1);
+    let loose = "run --ops 500 --seed 1 --r 1 --w 1 --nemesis none";
+    shell.quorate(loose).ends(1);
+    shell.quorate(&format!("{loose} --expect violation")).ends(0);
+    shell.quorate(&format!("{loose} --expect stale-read")).ends(0);
+    shell.quorate(&format!("{loose} --expect dirty-read")).ends(1);
+    shell.write("hard.toml", "[clients]\nvalues = 2\nkeys = 1\nops = 500\n");
+    let hard = shell.quorate("run hard.toml --seed 1 --budget 10").ends(2);
+    assert!(hard.out.contains("No verdict: the budget ran out (see --budget)"), "{}", hard.out);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::fs;
 
 use super::Shell;
 use super::next::{clusters, pasted};
+use crate::size::all_or_each;
 
 /// The answer as a user gets it.
 fn on_screen(shell: &Shell, arguments: &str) -> String {
@@ -243,50 +244,46 @@ fn a_simulated_campaign_has_exactly_the_listed_faults() {
     assert_eq!(faults("all,-pause"), [true, true, false, true]);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn no_command_after_did_you_mean_is_refused() {
-        let shell = Shell::new();
-        let mut tips = std::collections::BTreeSet::new();
-        for command in ["run", "explain", "torture", "compare", "recommend", "probe", "prove"] {
-            for cluster in ["-n 3 -r 2 -w 2", "etcd", "-n 3 -r 1,2"] {
-                for option in [
-                    "--max-latency 20ms",
-                    "--max-stale 1%",
-                    "--restart",
-                    "--change rf=5",
-                    "--ops 50",
-                    "--archive nights",
-                    "--percentile 50",
-                    "--until-violation",
-                    "--resilience 1",
-                    "--csv out.csv",
-                    "--tolerance 5%",
-                    "--max-downtime 1s",
-                    "--value-size 100",
-                    "--optimize latency",
-                    "--shrink-runs 1",
-                    "--preload 10",
-                ] {
-                    // The stray option ends each of these calls before its work.
-                    let error = shell.quorate(&format!("{command} {cluster} {option} --help")).err;
-                    if error.contains("has no --") {
-                        let error = shell.quorate(&format!("{command} {cluster} {option}")).err;
-                        let tip = error
-                            .split("did you mean `quorate ")
-                            .nth(1)
-                            .and_then(|rest| rest.split('`').next());
-                        tips.extend(tip.map(str::to_owned));
-                    }
+#[test]
+fn no_command_after_did_you_mean_is_refused() {
+    let shell = Shell::new();
+    let mut tips = std::collections::BTreeSet::new();
+    for command in ["run", "explain", "torture", "compare", "recommend", "probe", "prove"] {
+        for cluster in ["-n 3 -r 2 -w 2", "etcd", "-n 3 -r 1,2"] {
+            for option in [
+                "--max-latency 20ms",
+                "--max-stale 1%",
+                "--restart",
+                "--change rf=5",
+                "--ops 50",
+                "--archive nights",
+                "--percentile 50",
+                "--until-violation",
+                "--resilience 1",
+                "--csv out.csv",
+                "--tolerance 5%",
+                "--max-downtime 1s",
+                "--value-size 100",
+                "--optimize latency",
+                "--shrink-runs 1",
+                "--preload 10",
+            ] {
+                // The stray option ends each of these calls before its work.
+                let error = shell.quorate(&format!("{command} {cluster} {option} --help")).err;
+                if error.contains("has no --") {
+                    let error = shell.quorate(&format!("{command} {cluster} {option}")).err;
+                    let tip = error
+                        .split("did you mean `quorate ")
+                        .nth(1)
+                        .and_then(|rest| rest.split('`').next());
+                    tips.extend(tip.map(str::to_owned));
                 }
             }
         }
-        assert!(tips.len() > 5, "{tips:?}");
-        for tip in tips {
-            let after = pasted(&shell, &tip);
-            assert!(matches!(after.code, Some(0..=2)), "{tip}: {}", after.err);
-        }
+    }
+    assert!(tips.len() > 5, "{tips:?}");
+    for tip in all_or_each(tips, 23) {
+        let after = pasted(&shell, &tip);
+        assert!(matches!(after.code, Some(0..=2)), "{tip}: {}", after.err);
     }
 }

@@ -1,6 +1,7 @@
 //! Every limit of `docs/reference/limits.md` is enforced just beyond its value, under a cap on memory and time.
 
 use super::{Called, Shell};
+use crate::size::all_or_each;
 
 const FREQUENT: &str = "[[nemesis]]\nfault = \"pause\"\ninterval = \"1us\"\nduration = \"{}us\"";
 /// Five lists of seven values.
@@ -221,36 +222,32 @@ pub(crate) fn stated() -> Vec<[&'static str; 3]> {
     limits().into_iter().map(|(what, limit, _, advice)| [what, limit, advice]).collect()
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn a_value_beyond_a_limit_is_refused_with_that_limit() {
-        let mut wrong = Vec::new();
-        for (what, limit, probe, _) in limits() {
-            let called = probe.with(probe.beyond);
-            let limit = probe.says.map_or_else(|| limit.replace(',', ""), str::to_owned);
-            // With more digits, it would be another number.
-            let is_named = called.err.match_indices(&limit).any(|(at, _)| {
-                !called.err[at + limit.len()..].starts_with(|next: char| next.is_ascii_digit())
-            });
-            if called.code != Some(254) || !is_named {
-                wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
-            }
+#[test]
+fn a_value_beyond_a_limit_is_refused_with_that_limit() {
+    let mut wrong = Vec::new();
+    for (what, limit, probe, _) in limits() {
+        let called = probe.with(probe.beyond);
+        let limit = probe.says.map_or_else(|| limit.replace(',', ""), str::to_owned);
+        // With more digits, it would be another number.
+        let is_named = called.err.match_indices(&limit).any(|(at, _)| {
+            !called.err[at + limit.len()..].starts_with(|next: char| next.is_ascii_digit())
+        });
+        if called.code != Some(254) || !is_named {
+            wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
         }
-        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
 
-    #[test]
-    fn a_value_at_a_limit_is_accepted() {
-        let mut wrong = Vec::new();
-        for (what, _, probe, _) in limits() {
-            let Some(called) = probe.at.map(|at| probe.with(at)) else { continue };
-            // Only the refusal of the value is tested. Most of these runs are too short for a verdict.
-            if !matches!(called.code, Some(0..=2)) {
-                wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
-            }
+#[test]
+fn a_value_at_a_limit_is_accepted() {
+    let mut wrong = Vec::new();
+    for (what, _, probe, _) in all_or_each(limits(), 5) {
+        let Some(called) = probe.at.map(|at| probe.with(at)) else { continue };
+        // Only the refusal of the value is tested. Most of these runs are too short for a verdict.
+        if !matches!(called.code, Some(0..=2)) {
+            wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
         }
-        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

@@ -8,6 +8,7 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::Shell;
+use crate::size::{all_or_each, full_or};
 
 /// Each with its number of replicas.
 const SHAPES: [(&str, u16); 11] = [
@@ -80,34 +81,30 @@ fn a_cluster_with_data_centres_is_shrunk() {
     assert!(called.err.is_empty() && called.out.contains("-shrunk.toml"), "{called:#?}");
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn no_database_shape_or_command_ends_in_an_internal_error() {
-        let seed = env::var("QUORATE_SWEEP_SEED").map_or(1, |seed| seed.parse().unwrap());
-        let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let shapes = if env::var_os("QUORATE_SAMPLE").is_some() { 1 } else { SHAPES.len() };
-        let mut failures = Vec::new();
-        let mut shrunk = 0;
-        for (first, system) in MODELLED_SYSTEMS.iter().enumerate() {
-            for (shape, replicas) in SHAPES.iter().cycle().skip(first).take(shapes) {
-                let mut cluster = format!("{} {shape}", system.name);
-                for setting in system.settings.sample(&mut rng, 2) {
-                    let values: Vec<_> = setting
-                        .values(*replicas)
-                        .filter(|value| !value.to_string().contains(' '))
-                        .collect();
-                    cluster.extend(
-                        values
-                            .choose(&mut rng)
-                            .map(|value| format!(" --set {}={value}", setting.option)),
-                    );
-                }
-                shrunk += try_cluster(&cluster, *replicas, &mut rng, &mut failures);
+#[test]
+fn no_database_shape_or_command_ends_in_an_internal_error() {
+    let seed = env::var("QUORATE_SWEEP_SEED").map_or(1, |seed| seed.parse().unwrap());
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let shapes = full_or(SHAPES.len(), 1);
+    let mut failures = Vec::new();
+    let mut shrunk = 0;
+    for (first, system) in all_or_each(MODELLED_SYSTEMS.iter().enumerate(), 5) {
+        for (shape, replicas) in SHAPES.iter().cycle().skip(first).take(shapes) {
+            let mut cluster = format!("{} {shape}", system.name);
+            for setting in system.settings.sample(&mut rng, 2) {
+                let values: Vec<_> = setting
+                    .values(*replicas)
+                    .filter(|value| !value.to_string().contains(' '))
+                    .collect();
+                cluster.extend(
+                    values
+                        .choose(&mut rng)
+                        .map(|value| format!(" --set {}={value}", setting.option)),
+                );
             }
+            shrunk += try_cluster(&cluster, *replicas, &mut rng, &mut failures);
         }
-        assert!(failures.is_empty(), "seed {seed}:\n{}", failures.join("\n"));
-        assert!(shrunk >= shapes, "only {shrunk} runs were shrunk");
     }
+    assert!(failures.is_empty(), "seed {seed}:\n{}", failures.join("\n"));
+    assert!(shrunk >= shapes, "only {shrunk} runs were shrunk");
 }

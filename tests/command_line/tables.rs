@@ -168,32 +168,28 @@ fn commands_take_fields_of_other_names() {
     assert!(shell.quorate("check edited.csv").ends(254).err.contains("but `exact` has"));
 }
 
-mod slow {
-    use super::*;
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 500,
+        rng_seed: RngSeed::Fixed(38),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
-    proptest! {
-        #![proptest_config(ProptestConfig {
-            cases: 500,
-            rng_seed: RngSeed::Fixed(38),
-            failure_persistence: None,
-            ..ProptestConfig::default()
-        })]
-
-        #[test]
-        fn a_table_gives_back_its_events_and_has_no_formula(operations in prop::collection::vec(operation(), 1..4), is_indexed: bool) {
-            let mut events = operations.concat();
-            for (place, event) in (0_u64..).zip(&mut events) {
-                (event.index, event.time) = (is_indexed.then_some(place), Some(place.cast_signed()));
-            }
-            for is_raw in [false, true] {
-                let again = read(&csv(&events, is_raw)).into_iter().map(|event| Event { line: 0, ..event });
-                prop_assert_eq!(&again.collect::<Vec<_>>(), &events);
-            }
-            for row in csv::Reader::from_reader(&csv(&events, false)[..]).records() {
-                for cell in &row.unwrap() {
-                    prop_assert!(!cell.starts_with(['=', '+', '-', '@', '\t', '\r']) || cell.parse::<f64>().is_ok(), "{cell}");
-                    prop_assert!(!cell.contains(['\r', '\u{1b}', '\u{85}', '\u{9b}', '\u{202e}']), "{cell:?}");
-                }
+    #[test]
+    fn a_table_gives_back_its_events_and_has_no_formula(operations in prop::collection::vec(operation(), 1..4), is_indexed: bool) {
+        let mut events = operations.concat();
+        for (place, event) in (0_u64..).zip(&mut events) {
+            (event.index, event.time) = (is_indexed.then_some(place), Some(place.cast_signed()));
+        }
+        for is_raw in [false, true] {
+            let again = read(&csv(&events, is_raw)).into_iter().map(|event| Event { line: 0, ..event });
+            prop_assert_eq!(&again.collect::<Vec<_>>(), &events);
+        }
+        for row in csv::Reader::from_reader(&csv(&events, false)[..]).records() {
+            for cell in &row.unwrap() {
+                prop_assert!(!cell.starts_with(['=', '+', '-', '@', '\t', '\r']) || cell.parse::<f64>().is_ok(), "{cell}");
+                prop_assert!(!cell.contains(['\r', '\u{1b}', '\u{85}', '\u{9b}', '\u{202e}']), "{cell:?}");
             }
         }
     }

@@ -263,94 +263,87 @@ fn concatenated_logs_are_no_violation_whatever_their_times_are_called() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn campaigns_and_comparisons_that_test_nothing_are_inconclusive() {
-        let shell = Shell::new();
-        shell.write("reads.toml", "[clients]\nmix = { read = 1 }\n");
-        shell.write("weak.toml", "expect = \"promise\"\n[cluster]\nr = 1\nw = 1\n");
-        for (command, why) in [
-            ("torture reads.toml --runs 4", "no write in the mix of operations"),
-            ("torture weak.toml --runs 4 --store weak", "nothing is guaranteed by weak"),
-            ("compare --read-fraction 0 --n 3 --ops 100 --rounds 2", "no read succeeded"),
-        ] {
-            let out = shell.quorate(command).ends(2).out;
-            assert!(out.starts_with("? Inconclusive: ") && out.contains(why), "{command}: {out}");
-        }
-        // Reads alone have a speed, but show nothing about a guarantee.
-        let out = shell.quorate("compare reads.toml --n 3 --ops 100 --rounds 2").ends(0).out;
-        assert!(out.starts_with("✓ Only speed was measured") && !out.contains("kept"), "{out}");
+#[test]
+fn campaigns_and_comparisons_that_test_nothing_are_inconclusive() {
+    let shell = Shell::new();
+    shell.write("reads.toml", "[clients]\nmix = { read = 1 }\n");
+    shell.write("weak.toml", "expect = \"promise\"\n[cluster]\nr = 1\nw = 1\n");
+    for (command, why) in [
+        ("torture reads.toml --runs 4", "no write in the mix of operations"),
+        ("torture weak.toml --runs 4 --store weak", "nothing is guaranteed by weak"),
+        ("compare --read-fraction 0 --n 3 --ops 100 --rounds 2", "no read succeeded"),
+    ] {
+        let out = shell.quorate(command).ends(2).out;
+        assert!(out.starts_with("? Inconclusive: ") && out.contains(why), "{command}: {out}");
     }
+    // Reads alone have a speed, but show nothing about a guarantee.
+    let out = shell.quorate("compare reads.toml --n 3 --ops 100 --rounds 2").ends(0).out;
+    assert!(out.starts_with("✓ Only speed was measured") && !out.contains("kept"), "{out}");
+}
 
-    #[test]
-    fn exploring_without_the_faults_of_the_workload_is_inconclusive() {
-        let shell = Shell::new();
-        for (cluster, fault) in [
-            ("protocol = \"abd\"", "wipe"),
-            ("protocol = \"abd\"\ndurability = \"ack-before-sync\"", "power-failure"),
-            ("protocol = \"lww\"\nwrite_back = true", "clock-skew"),
-        ] {
-            let text = format!("[cluster]\n{cluster}\n[[nemesis]]\nfault = \"{fault}\"\n");
-            shell.write("workload.toml", text);
-            let called = shell.quorate("prove workload.toml").ends(2);
-            assert!(called.out.contains("without the faults of the workload"), "{}", called.out);
-        }
+#[test]
+fn exploring_without_the_faults_of_the_workload_is_inconclusive() {
+    let shell = Shell::new();
+    for (cluster, fault) in [
+        ("protocol = \"abd\"", "wipe"),
+        ("protocol = \"abd\"\ndurability = \"ack-before-sync\"", "power-failure"),
+        ("protocol = \"lww\"\nwrite_back = true", "clock-skew"),
+    ] {
+        let text = format!("[cluster]\n{cluster}\n[[nemesis]]\nfault = \"{fault}\"\n");
+        shell.write("workload.toml", text);
+        let called = shell.quorate("prove workload.toml").ends(2);
+        assert!(called.out.contains("without the faults of the workload"), "{}", called.out);
     }
+}
 
-    #[test]
-    fn systems_guarantee_no_more_than_they_do_with_few_replicas_or_without_sessions() {
-        let shell = Shell::new();
-        for (system, guaranteed) in [
-            ("kafka --rf 2 --write 1", "eventual consistency"),
-            ("kafka --rf 2 --write 0", "eventual consistency"),
-            ("postgresql --rf 2", "eventual consistency"),
-            ("postgresql --rf 1 --write off", "nothing"),
-            ("redis --rf 1 --set appendfsync=off", "nothing"),
-            ("dynamodb --read eventual", "eventual consistency"),
-            ("nats", "eventual consistency"),
-            ("etcd --read serializable", "eventual consistency"),
-            ("zookeeper", "sequential consistency"),
-            ("cassandra --nemesis power-failure", "nothing"),
-            ("cassandra --nemesis power-failure --set commitlog_sync=batch", "linearizability"),
-            ("cassandra --set read_repair=NONE", "regularity"),
-            ("riak --with allow-mult", "strong eventual consistency"),
-        ] {
-            let called = shell.quorate(&format!("explain {system}")).ends(0);
-            let found = called.out.lines().find(|line| line.starts_with("guaranteed"));
-            let found = found
-                .unwrap_or_default()
-                .to_lowercase()
-                .replace("guaranteed ", "")
-                .replace("only ", "");
-            assert!(found.trim_start().starts_with(guaranteed), "{system}: {found}");
-        }
-        let queue = shell.quorate("explain rabbitmq --json").ends(0).json();
-        assert!(queue["remarks"].to_string().contains("at-least-once delivery"), "{queue}");
-        let error = shell.quorate("explain ovsdb").ends(254).err;
-        assert!(error.contains("quorate run --system"), "{error}");
+#[test]
+fn systems_guarantee_no_more_than_they_do_with_few_replicas_or_without_sessions() {
+    let shell = Shell::new();
+    for (system, guaranteed) in [
+        ("kafka --rf 2 --write 1", "eventual consistency"),
+        ("kafka --rf 2 --write 0", "eventual consistency"),
+        ("postgresql --rf 2", "eventual consistency"),
+        ("postgresql --rf 1 --write off", "nothing"),
+        ("redis --rf 1 --set appendfsync=off", "nothing"),
+        ("dynamodb --read eventual", "eventual consistency"),
+        ("nats", "eventual consistency"),
+        ("etcd --read serializable", "eventual consistency"),
+        ("zookeeper", "sequential consistency"),
+        ("cassandra --nemesis power-failure", "nothing"),
+        ("cassandra --nemesis power-failure --set commitlog_sync=batch", "linearizability"),
+        ("cassandra --set read_repair=NONE", "regularity"),
+        ("riak --with allow-mult", "strong eventual consistency"),
+    ] {
+        let called = shell.quorate(&format!("explain {system}")).ends(0);
+        let found = called.out.lines().find(|line| line.starts_with("guaranteed"));
+        let found = found
+            .unwrap_or_default()
+            .to_lowercase()
+            .replace("guaranteed ", "")
+            .replace("only ", "");
+        assert!(found.trim_start().starts_with(guaranteed), "{system}: {found}");
     }
+    let queue = shell.quorate("explain rabbitmq --json").ends(0).json();
+    assert!(queue["remarks"].to_string().contains("at-least-once delivery"), "{queue}");
+    let error = shell.quorate("explain ovsdb").ends(254).err;
+    assert!(error.contains("quorate run --system"), "{error}");
+}
 
-    #[test]
-    fn part_of_a_history_neither_holds_nor_lacks_a_write() {
-        let shell = Shell::new();
-        let pair = |n| {
-            format!(
-                "{{\"process\":0,\"type\":\"ok\",\"value\":[[\"r\",0,{n}],[\"w\",0,{}]]}}\n",
-                n + 1
-            )
-        };
-        shell.write("cut", pair(1) + "{\"process\":1,\"ty");
-        shell.quorate("check cut --consistency serializable").ends(2);
-        shell.write("long", (0..100_000).map(pair).collect::<String>());
-        let check = "check long --consistency read-committed --initial {\"0\":0}";
-        shell.quorate(check).ends(0);
-        let called = shell.quorate(&format!("{check} --time-limit 50ms"));
-        assert!(
-            called.out.starts_with("? ") || called.out.contains("(100000 transactions"),
-            "{}",
-            called.out
-        );
-    }
+#[test]
+fn part_of_a_history_neither_holds_nor_lacks_a_write() {
+    let shell = Shell::new();
+    let pair = |n| {
+        format!("{{\"process\":0,\"type\":\"ok\",\"value\":[[\"r\",0,{n}],[\"w\",0,{}]]}}\n", n + 1)
+    };
+    shell.write("cut", pair(1) + "{\"process\":1,\"ty");
+    shell.quorate("check cut --consistency serializable").ends(2);
+    shell.write("long", (0..100_000).map(pair).collect::<String>());
+    let check = "check long --consistency read-committed --initial {\"0\":0}";
+    shell.quorate(check).ends(0);
+    let called = shell.quorate(&format!("{check} --time-limit 50ms"));
+    assert!(
+        called.out.starts_with("? ") || called.out.contains("(100000 transactions"),
+        "{}",
+        called.out
+    );
 }

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::Shell;
 use super::shell::read_json;
+use crate::size::{all_or_each, full_or};
 
 const COMMANDS: [&str; 4] = [
     "run --ops 2000 --seed 1",
@@ -165,13 +166,9 @@ fn an_identifier_of_an_earlier_release_still_matches() {
     shell.quorate(&format!("{torture} --known known.toml --store other")).ends(0);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn every_database() {
-        for system in MODELLED_SYSTEMS {
-            holds_to_the_usual_safe_setting(system, 3);
-        }
+#[test]
+fn every_database() {
+    for system in all_or_each(MODELLED_SYSTEMS, 11) {
+        holds_to_the_usual_safe_setting(system, full_or(3, 1));
     }
 }

@@ -119,36 +119,32 @@ fn a_campaign_finds_different_revisions_and_its_history_does_not_pass() {
     shell.quorate(&format!("check {}", run.join("history.jsonl").display())).ends(2);
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn a_stored_run_passes_later_checks_only_if_its_revisions_agreed() {
-        for (miscount, of_run, of_checks) in [(0, 0, 0), (1000, 1, 2)] {
-            let shell = cluster(miscount);
-            // This server does not tell its free room, so there is a warning.
-            let called = shell.quorate("run etcd.toml --seed 1 --json").ends(of_run);
-            let verdict = super::super::shell::read_json(called.out.as_bytes());
-            let anomaly = verdict["violations"][0]["anomaly"].as_str();
-            assert_eq!(anomaly, (miscount > 0).then_some("version-order"));
-            let run = shell.only_run();
-            shell.quorate(&format!("check {run}")).ends(of_run);
-            shell.quorate(&format!("check {run}/history.jsonl --stream")).ends(of_checks);
-            let verified = shell.quorate(&format!("verify {run} --json")).ends(of_checks).json();
-            assert_eq!(verified["accepted"], true);
-            for subject in [run.clone(), format!("{run}/history.jsonl")] {
-                let report = shell.quorate(&format!("report {subject} -o page.html")).ends(0);
-                assert_eq!(report.out.contains('✓'), miscount == 0, "{}", report.out);
-            }
+#[test]
+fn a_stored_run_passes_later_checks_only_if_its_revisions_agreed() {
+    for (miscount, of_run, of_checks) in [(0, 0, 0), (1000, 1, 2)] {
+        let shell = cluster(miscount);
+        // This server does not tell its free room, so there is a warning.
+        let called = shell.quorate("run etcd.toml --seed 1 --json").ends(of_run);
+        let verdict = super::shell::read_json(called.out.as_bytes());
+        let anomaly = verdict["violations"][0]["anomaly"].as_str();
+        assert_eq!(anomaly, (miscount > 0).then_some("version-order"));
+        let run = shell.only_run();
+        shell.quorate(&format!("check {run}")).ends(of_run);
+        shell.quorate(&format!("check {run}/history.jsonl --stream")).ends(of_checks);
+        let verified = shell.quorate(&format!("verify {run} --json")).ends(of_checks).json();
+        assert_eq!(verified["accepted"], true);
+        for subject in [run.clone(), format!("{run}/history.jsonl")] {
+            let report = shell.quorate(&format!("report {subject} -o page.html")).ends(0);
+            assert_eq!(report.out.contains('✓'), miscount == 0, "{}", report.out);
         }
     }
+}
 
-    #[test]
-    fn runs_that_are_checked_while_they_are_recorded_compare_revisions() {
-        for options in ["--until-violation", "--until-violation --record-only"] {
-            for (miscount, code) in [(0, 0), (1000, 1)] {
-                cluster(miscount).quorate(&format!("run etcd.toml --seed 1 {options}")).ends(code);
-            }
+#[test]
+fn runs_that_are_checked_while_they_are_recorded_compare_revisions() {
+    for options in ["--until-violation", "--until-violation --record-only"] {
+        for (miscount, code) in [(0, 0), (1000, 1)] {
+            cluster(miscount).quorate(&format!("run etcd.toml --seed 1 {options}")).ends(code);
         }
     }
 }

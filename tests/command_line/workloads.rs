@@ -42,50 +42,42 @@ fn all_are_listed_and_exported_but_no_edited_file_is_replaced() {
     assert_eq!(fs::read_to_string(shell.path("workloads/maelstrom/raft.py")).unwrap(), "mine");
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn a_built_in_workload_gives_the_same_run_as_its_file() {
-        let digest = |workload: &str| {
-            let shell = Shell::new();
-            let run =
-                shell.quorate(&format!("run {workload} --seed 1 --ops 200 --json")).ends(0).json();
-            assert_eq!(run["workload"], "stale-read");
-            shell.json(&format!("{}/run.json", shell.only_run()))["digest"].clone()
-        };
-        let of_file = digest(&project("workloads/first-steps/stale-read.toml"));
-        assert_eq!(digest("stale-read"), of_file);
-        assert_eq!(digest("first-steps/stale-read"), of_file);
-    }
-
-    #[test]
-    fn what_is_assumed_about_an_input_is_said() {
+#[test]
+fn a_built_in_workload_gives_the_same_run_as_its_file() {
+    let digest = |workload: &str| {
         let shell = Shell::new();
-        shell.write("empty.toml", "# nothing\n");
-        shell.write("apart.csv", "from,to,rtt_ms\neu,us,80\neu,ap,200\n");
-        shell.write("nodes.csv", "from,to,rtt_ms\nn1,n2,8\nn1,n3,8\n");
-        shell.write("case.csv", "from,to,rtt_ms\neu,us,8\nUS,eu,8\n");
-        let run = "run --ops 300 --seed 1 --nemesis none";
-        for (call, code, expected) in [
-            (format!("{run} empty.toml"), 0, "empty.toml has no settings"),
-            (format!("{run} --latencies apart.csv"), 254, "no time between ap and us"),
-            (
-                format!("{run} --latencies nodes.csv"),
-                0,
-                "no time between n2 and n3: these links keep",
-            ),
-            (format!("{run} --latencies case.csv"), 0, "`US` is taken as `us`"),
-            (format!("{run} --latencies case.csv"), 0, "no time within eu"),
-            ("explain cassandra --rf us=3,US=3".to_owned(), 0, "`US` and `us` look alike"),
-        ] {
-            let called = shell.quorate(&call).ends(code);
-            assert_eq!(called.err.matches(expected).count(), 1, "{call}: {}", called.err);
-        }
-        assert!(shell.quorate("explain --search 3").ends(0).out.contains("n3"));
-        let many = shell.quorate("prove --n 64 --states 10").ends(2);
-        assert!(many.out.contains("1 move deep"), "{}", many.out);
+        let run =
+            shell.quorate(&format!("run {workload} --seed 1 --ops 200 --json")).ends(0).json();
+        assert_eq!(run["workload"], "stale-read");
+        shell.json(&format!("{}/run.json", shell.only_run()))["digest"].clone()
+    };
+    let of_file = digest(&project("workloads/first-steps/stale-read.toml"));
+    assert_eq!(digest("stale-read"), of_file);
+    assert_eq!(digest("first-steps/stale-read"), of_file);
+}
+
+#[test]
+fn what_is_assumed_about_an_input_is_said() {
+    let shell = Shell::new();
+    shell.write("empty.toml", "# nothing\n");
+    shell.write("apart.csv", "from,to,rtt_ms\neu,us,80\neu,ap,200\n");
+    shell.write("nodes.csv", "from,to,rtt_ms\nn1,n2,8\nn1,n3,8\n");
+    shell.write("case.csv", "from,to,rtt_ms\neu,us,8\nUS,eu,8\n");
+    let run = "run --ops 300 --seed 1 --nemesis none";
+    for (call, code, expected) in [
+        (format!("{run} empty.toml"), 0, "empty.toml has no settings"),
+        (format!("{run} --latencies apart.csv"), 254, "no time between ap and us"),
+        (format!("{run} --latencies nodes.csv"), 0, "no time between n2 and n3: these links keep"),
+        (format!("{run} --latencies case.csv"), 0, "`US` is taken as `us`"),
+        (format!("{run} --latencies case.csv"), 0, "no time within eu"),
+        ("explain cassandra --rf us=3,US=3".to_owned(), 0, "`US` and `us` look alike"),
+    ] {
+        let called = shell.quorate(&call).ends(code);
+        assert_eq!(called.err.matches(expected).count(), 1, "{call}: {}", called.err);
     }
+    assert!(shell.quorate("explain --search 3").ends(0).out.contains("n3"));
+    let many = shell.quorate("prove --n 64 --states 10").ends(2);
+    assert!(many.out.contains("1 move deep"), "{}", many.out);
 }
 
 #[test]

@@ -22,7 +22,7 @@ thread_local! {
     static NEEDS: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
 }
 
-/// The `main` of a suite. All its tests are ignored unless it `fits_platform`.
+/// The `main` of a suite. All its tests are ignored unless it `fits_platform`, and so are those in a module `slow`.
 pub(crate) fn run_tests(fits_platform: bool) -> ExitCode {
     let trial = |test: &'static Test| {
         let path: Vec<&str> = test.module.split("::").skip(1).chain([test.name]).collect();
@@ -35,7 +35,7 @@ pub(crate) fn run_tests(fits_platform: bool) -> ExitCode {
             })
         };
         Trial::ignorable_test(path.join("::"), run)
-            .with_ignored_flag(test.is_ignored || !fits_platform)
+            .with_ignored_flag(test.is_ignored || path.contains(&"slow") || !fits_platform)
     };
     let mut trials: Vec<Trial> = inventory::iter::<Test>().map(trial).collect();
     trials.sort_by(|one, other| one.name().cmp(other.name()));

@@ -45,7 +45,7 @@ def commands(page: Path) -> list[str]:
         lines = text.replace("\\\n", "").splitlines()
         if language == "sh":
             # .ci/run begins with the README's two commands of Cargo.
-            found += [line for line in lines if not re.match(r"cargo (run -- run|test) +#", line)]
+            found += [line for line in lines if not re.match(r"cargo (run -- run|test --workspace) +#", line)]
         elif language == "console":
             found += [f"{line[2:]} || [ $? = 1 ]" for line in lines if line.startswith("$ ")]
     return found

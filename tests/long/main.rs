@@ -1,4 +1,4 @@
-//! Tests that take minutes: `cargo test --profile long --test long`.
+//! The main claims, which take minutes at their full size: `QUORATE_FULL=1 cargo test --profile long --test long`.
 
 mod campaigns;
 mod databases;
@@ -9,6 +9,7 @@ mod program;
 mod promises;
 mod prove;
 mod scripts;
+#[path = "../common/size.rs"]
 mod size;
 mod vocabulary;
 mod workloads;

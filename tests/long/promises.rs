@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use crate::size::{all_or_each, full_or};
 use quorate_checker::{Budget, Consistency, Verdict};
 use quorate_harness::promise::{Condition, Hazards, promise};
 use quorate_harness::protocol::{Configuration, Protocol, Setting};
@@ -11,8 +12,6 @@ use quorate_harness::support::rng::Seed;
 use quorate_run::judge::{Judged, Judgement, judge};
 use quorate_run::runner::simulate;
 use quorate_workload::{File, Workload};
-
-use crate::size::{all_or_each, full_or};
 
 const NEMESES: [&str; 4] = [
     "",
@@ -357,29 +356,24 @@ fn assert_violated_above_the_guarantee(clusters: &[String], clients: &str, nemes
     assert!(never.is_empty(), "never violated in {SEEDS} runs:\n{}", never.join("\n\n"));
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn guarantees_of_ordered_protocols_hold_under_every_nemesis() {
+    let nemeses = [&NEMESES[..], &[LONG_CUTS]].concat();
+    assert_kept(&all_or_each(ordered_clusters(3), 3), MANY, &nemeses, full_or(2, 1));
+    let more = ["raft", "primary", "chain"].map(|name| format!("protocol = \"{name}\"\nnodes = 5"));
+    assert_kept(&more, FEW, &nemeses, full_or(8, 4));
+}
 
-    #[test]
-    fn guarantees_of_ordered_protocols_hold_under_every_nemesis() {
-        let nemeses = [&NEMESES[..], &[LONG_CUTS]].concat();
-        assert_kept(&all_or_each(ordered_clusters(3), 3), MANY, &nemeses, full_or(2, 1));
-        let more =
-            ["raft", "primary", "chain"].map(|name| format!("protocol = \"{name}\"\nnodes = 5"));
-        assert_kept(&more, FEW, &nemeses, full_or(8, 4));
-    }
+#[test]
+fn conditions_above_the_guarantee_can_be_violated() {
+    let others = other_clusters().into_iter().filter(|cluster| !is_hard_to_break(cluster));
+    let all = all_or_each([clusters(4), others.collect()].concat(), 7);
+    let nemeses = [&NEMESES[1..], &[BLINKS]].concat();
+    assert_violated_above_the_guarantee(&all, FEW, &nemeses);
+}
 
-    #[test]
-    fn conditions_above_the_guarantee_can_be_violated() {
-        let others = other_clusters().into_iter().filter(|cluster| !is_hard_to_break(cluster));
-        let all = all_or_each([clusters(4), others.collect()].concat(), 7);
-        let nemeses = [&NEMESES[1..], &[BLINKS]].concat();
-        assert_violated_above_the_guarantee(&all, FEW, &nemeses);
-    }
-
-    #[test]
-    fn conditions_above_the_guarantee_of_ordered_protocols_can_be_violated() {
-        let nemeses = [&NEMESES[1..], &[LONG_CUTS]].concat();
-        assert_violated_above_the_guarantee(&all_or_each(ordered_clusters(3), 7), MANY, &nemeses);
-    }
+#[test]
+fn conditions_above_the_guarantee_of_ordered_protocols_can_be_violated() {
+    let nemeses = [&NEMESES[1..], &[LONG_CUTS]].concat();
+    assert_violated_above_the_guarantee(&all_or_each(ordered_clusters(3), 29), MANY, &nemeses);
 }

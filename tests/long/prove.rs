@@ -197,19 +197,15 @@ fn no_reduction_loses_a_history() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn only_joint_membership_changes_lose_no_writes() {
-        let change = |how: &str| {
-            let cluster = format!(
-                "protocol = \"members\"\nnodes = [\"A\", \"B\"]\nmembers = [\"A\"]\n\
+#[test]
+fn only_joint_membership_changes_lose_no_writes() {
+    let change = |how: &str| {
+        let cluster = format!(
+            "protocol = \"members\"\nnodes = [\"A\", \"B\"]\nmembers = [\"A\"]\n\
                  new_members = [\"B\"]\nchange = \"{how}\""
-            );
-            question(&cluster, 1, 1, Bounds { timers: 2, ..QUIET })
-        };
-        assert_clean(&change("joint"));
-        found(&change("alone"), Anomaly::StaleRead);
-    }
+        );
+        question(&cluster, 1, 1, Bounds { timers: 2, ..QUIET })
+    };
+    assert_clean(&change("joint"));
+    found(&change("alone"), Anomaly::StaleRead);
 }

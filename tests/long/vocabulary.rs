@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
+use crate::size::all_or_each;
 use quorate_checker::{Anomaly, Budget, Consistency, Verdict};
 use quorate_databases::MODELLED_SYSTEMS;
 use quorate_databases::cluster::Replication;
@@ -134,7 +135,7 @@ fn cases() -> Vec<Case> {
 
 /// Runs `fault` for every configuration, on all cores.
 fn faults(fault: impl Fn(&Case) -> Vec<String> + Sync) -> Vec<String> {
-    let (cases, next) = (cases(), AtomicUsize::new(0));
+    let (cases, next) = (all_or_each(cases(), 23), AtomicUsize::new(0));
     let work = || {
         let mut found = Vec::new();
         while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
@@ -371,21 +372,17 @@ fn not_survived(case: &Case) -> Vec<String> {
     wrong
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn guarantees_hold_under_every_nemesis() {
+    assert_none(&faults(violated));
+}
 
-    #[test]
-    fn guarantees_hold_under_every_nemesis() {
-        assert_none(&faults(violated));
-    }
+#[test]
+fn conditions_above_the_guarantee_can_be_violated() {
+    assert_none(&faults(never_failed));
+}
 
-    #[test]
-    fn conditions_above_the_guarantee_can_be_violated() {
-        assert_none(&faults(never_failed));
-    }
-
-    #[test]
-    fn exactly_the_claimed_number_of_failures_is_tolerated() {
-        assert_none(&faults(not_survived));
-    }
+#[test]
+fn exactly_the_claimed_number_of_failures_is_tolerated() {
+    assert_none(&faults(not_survived));
 }

@@ -9,7 +9,7 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
-use super::common::{rng, scaled, shown};
+use super::common::{at_least, rng, shown};
 use super::every_order::seen;
 use super::is_violation;
 use super::own_order::Views;
@@ -144,85 +144,82 @@ fn the_explanation_uses_the_shortest_cycle() {
     assert_eq!(ops, [(Some(1), Some(9)), (Some(10), Some(11))], "{links:?}");
 }
 
+#[test]
+fn random_histories_agree_with_the_definitions() {
+    let count = at_least(100_000);
+    let mut times: BTreeMap<(Consistency, bool), u64> = BTreeMap::new();
+    let mut apart: BTreeMap<(Consistency, Consistency), u64> = BTreeMap::new();
+    for seed in 0..count {
+        let events = history(seed);
+        let recorded = History::from_events(&events).expect("made histories are well-formed");
+        let ops = seen(&events, &RegisterOptions::default());
+        let views = Views::new(&ops);
+        let by = |defined: fn(&Views) -> bool| views.as_ref().is_some_and(defined);
+        let consistencies = consistencies(&recorded);
+        let valid = valid(&consistencies);
+        let expected = [
+            (Consistency::Causal, by(Views::is_causal)),
+            (Consistency::WeaklyCausal, by(Views::is_weakly_causal)),
+            (Consistency::Pram, by(Views::is_pram)),
+            (Consistency::Sequential, by(Views::is_causally_convergent)),
+        ];
+        for (consistency, holds) in expected {
+            assert_eq!(
+                valid[&consistency],
+                holds,
+                "{consistency}, seed {seed}:\n{}",
+                shown(&events)
+            );
+            if let ModelResult::Violated(violation) = &consistencies[&consistency] {
+                let what =
+                    || format!("{consistency}, seed {seed}, {violation:?}:\n{}", shown(&events));
+                assert!(is_violation(consistency, violation, &ops, &recorded), "{}", what());
+            }
+            *times.entry((consistency, holds)).or_default() += 1;
+        }
+        let both = by(Views::is_weakly_causal) && by(Views::is_pram);
+        assert_eq!(by(Views::is_causal), both, "seed {seed}:\n{}", shown(&events));
+        for (consistency, implied) in IMPLIED {
+            for implied in implied.iter().filter(|_| valid[&consistency]) {
+                assert!(valid[implied], "{consistency} without {implied}, seed {seed}");
+            }
+        }
+        for (one, _) in valid.iter().filter(|(_, holds)| **holds) {
+            for (other, _) in valid.iter().filter(|(_, holds)| !**holds) {
+                *apart.entry((*one, *other)).or_default() += 1;
+            }
+        }
+    }
+    println!("{times:?}");
+    let common = |times: Option<&u64>| times.is_some_and(|times| *times >= count / 10);
+    for consistency in
+        [Consistency::Causal, Consistency::WeaklyCausal, Consistency::Pram, Consistency::Sequential]
+    {
+        assert!(
+            [true, false].iter().all(|holds| common(times.get(&(consistency, *holds)))),
+            "{times:?}"
+        );
+    }
+    for pair in [
+        (Consistency::Causal, Consistency::Sequential),
+        (Consistency::Causal, Consistency::ReadYourWrites),
+        (Consistency::Causal, Consistency::MonotonicReads),
+        (Consistency::WeaklyCausal, Consistency::Pram),
+        (Consistency::Pram, Consistency::WeaklyCausal),
+        (Consistency::Pram, Consistency::WritesFollowReads),
+        (Consistency::ReadYourWrites, Consistency::Pram),
+        (Consistency::MonotonicReads, Consistency::WeaklyCausal),
+        (Consistency::WritesFollowReads, Consistency::Pram),
+    ] {
+        assert!(apart.contains_key(&pair), "{pair:?} was never distinguished");
+    }
+}
+
 mod slow {
     use super::*;
 
     #[test]
-    fn random_histories_agree_with_the_definitions() {
-        let count = scaled(100_000);
-        let mut times: BTreeMap<(Consistency, bool), u64> = BTreeMap::new();
-        let mut apart: BTreeMap<(Consistency, Consistency), u64> = BTreeMap::new();
-        for seed in 0..count {
-            let events = history(seed);
-            let recorded = History::from_events(&events).expect("made histories are well-formed");
-            let ops = seen(&events, &RegisterOptions::default());
-            let views = Views::new(&ops);
-            let by = |defined: fn(&Views) -> bool| views.as_ref().is_some_and(defined);
-            let consistencies = consistencies(&recorded);
-            let valid = valid(&consistencies);
-            let expected = [
-                (Consistency::Causal, by(Views::is_causal)),
-                (Consistency::WeaklyCausal, by(Views::is_weakly_causal)),
-                (Consistency::Pram, by(Views::is_pram)),
-                (Consistency::Sequential, by(Views::is_causally_convergent)),
-            ];
-            for (consistency, holds) in expected {
-                assert_eq!(
-                    valid[&consistency],
-                    holds,
-                    "{consistency}, seed {seed}:\n{}",
-                    shown(&events)
-                );
-                if let ModelResult::Violated(violation) = &consistencies[&consistency] {
-                    let what = || {
-                        format!("{consistency}, seed {seed}, {violation:?}:\n{}", shown(&events))
-                    };
-                    assert!(is_violation(consistency, violation, &ops, &recorded), "{}", what());
-                }
-                *times.entry((consistency, holds)).or_default() += 1;
-            }
-            let both = by(Views::is_weakly_causal) && by(Views::is_pram);
-            assert_eq!(by(Views::is_causal), both, "seed {seed}:\n{}", shown(&events));
-            for (consistency, implied) in IMPLIED {
-                for implied in implied.iter().filter(|_| valid[&consistency]) {
-                    assert!(valid[implied], "{consistency} without {implied}, seed {seed}");
-                }
-            }
-            for (one, _) in valid.iter().filter(|(_, holds)| **holds) {
-                for (other, _) in valid.iter().filter(|(_, holds)| !**holds) {
-                    *apart.entry((*one, *other)).or_default() += 1;
-                }
-            }
-        }
-        println!("{times:?}");
-        let common = |times: Option<&u64>| times.is_some_and(|times| *times >= count / 10);
-        for consistency in [
-            Consistency::Causal,
-            Consistency::WeaklyCausal,
-            Consistency::Pram,
-            Consistency::Sequential,
-        ] {
-            assert!(
-                [true, false].iter().all(|holds| common(times.get(&(consistency, *holds)))),
-                "{times:?}"
-            );
-        }
-        for pair in [
-            (Consistency::Causal, Consistency::Sequential),
-            (Consistency::Causal, Consistency::ReadYourWrites),
-            (Consistency::Causal, Consistency::MonotonicReads),
-            (Consistency::WeaklyCausal, Consistency::Pram),
-            (Consistency::Pram, Consistency::WeaklyCausal),
-            (Consistency::Pram, Consistency::WritesFollowReads),
-            (Consistency::ReadYourWrites, Consistency::Pram),
-            (Consistency::MonotonicReads, Consistency::WeaklyCausal),
-            (Consistency::WritesFollowReads, Consistency::Pram),
-        ] {
-            assert!(apart.contains_key(&pair), "{pair:?} was never distinguished");
-        }
-    }
-
-    #[test]
+    #[ignore = "it depends on real time"]
     fn long_histories_are_not_checked_in_quadratic_time() {
         // A quadratic algorithm would need more than a day.
         const OPS: u32 = 200_000;

@@ -14,7 +14,7 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
-use crate::common::{rng, scaled, shown};
+use crate::common::{at_least, rng, shown};
 use crate::objects::{self, Object};
 use crate::oracle::oracle;
 use crate::proofs::{recorded, verdict};
@@ -58,7 +58,7 @@ fn compare<M: Model>(model: fn() -> M, made_as: Object, judged_as: Object) {
 #[track_caller]
 fn compare_all<M: Model>(model: fn() -> M, judged_as: Object, made: impl Fn(u64) -> Vec<Event>) {
     let mut verdicts = Verdicts::default();
-    for seed in 0..scaled(100_000) {
+    for seed in 0..at_least(100_000) {
         let events = made(seed);
         let found = verdict(&model(), &events, seed);
         let expected = oracle(judged_as, &events);
@@ -151,7 +151,7 @@ fn unordered_queues_of_distinct_values_agree_with_the_oracle() {
 
 /// Histories of distinct values that are too large to try every order: decisions without a search against the search.
 fn compare_with_search<M: Model>(model: fn() -> M, object: quorate_checker::Object) {
-    let count = scaled(500);
+    let count = at_least(500);
     let (mut invalid, mut searched) = (0, 0);
     // With seed 1321, the breadth-first search needs the dead ends of the depth-first one to be right.
     for seed in 1000..1000 + count {
@@ -277,7 +277,7 @@ fn append_lists_agree_with_the_oracle() {
 fn compare_versions(is_counted: bool, made_as: Object, judged_as: Object) {
     let model = versions(is_counted);
     compare(if is_counted { || versions(true) } else { || versions(false) }, made_as, judged_as);
-    let count = scaled(10_000);
+    let count = at_least(10_000);
     let mut verdicts = [0; 2];
     for seed in 0..count {
         let recorded = recorded(&model, &history(seed, made_as));
@@ -304,64 +304,65 @@ fn revisioned_registers_agree_with_the_oracle() {
     compare_versions(false, objects::REVISIONED, objects::REVISIONED_BY_ANY);
 }
 
+#[test]
+fn queues_agree_with_the_oracle() {
+    compare(Queue::default, objects::QUEUE, objects::QUEUE);
+}
+
+#[test]
+fn unordered_queues_agree_with_the_oracle() {
+    compare(UnorderedQueue::default, objects::UNORDERED_QUEUE, objects::UNORDERED_QUEUE);
+}
+
+#[test]
+fn queues_of_distinct_values_agree_with_the_oracle() {
+    let made = |seed| with_distinct_values(seed, history(seed, objects::QUEUE));
+    compare_all(Queue::default, objects::QUEUE, made);
+}
+
+#[test]
+fn stacks_agree_with_the_oracle() {
+    compare(Stack::default, objects::STACK, objects::STACK);
+}
+
+#[test]
+fn stacks_of_distinct_values_agree_with_the_oracle() {
+    let made = |seed| with_distinct_values(seed, history(seed, objects::STACK));
+    compare_all(Stack::default, objects::STACK, made);
+}
+
+#[test]
+fn priority_queues_agree_with_the_oracle() {
+    compare(PriorityQueue::default, objects::PRIORITY_QUEUE, objects::PRIORITY_QUEUE);
+}
+
+#[test]
+fn priority_queues_of_distinct_values_agree_with_the_oracle() {
+    let made = |seed| with_distinct_values(seed, history(seed, objects::PRIORITY_QUEUE));
+    compare_all(PriorityQueue::default, objects::PRIORITY_QUEUE, made);
+}
+
+#[test]
+fn queues_of_distinct_values_agree_with_the_search() {
+    compare_with_search(Queue::default, quorate_checker::Object::Queue);
+}
+
+#[test]
+fn stacks_of_distinct_values_agree_with_the_search() {
+    compare_with_search(Stack::default, quorate_checker::Object::Stack);
+}
+
+#[test]
+fn priority_queues_of_distinct_values_agree_with_the_search() {
+    compare_with_search(PriorityQueue::default, quorate_checker::Object::PriorityQueue);
+}
+
 mod slow {
     use super::*;
 
-    #[test]
-    fn queues_agree_with_the_oracle() {
-        compare(Queue::default, objects::QUEUE, objects::QUEUE);
-    }
-
-    #[test]
-    fn unordered_queues_agree_with_the_oracle() {
-        compare(UnorderedQueue::default, objects::UNORDERED_QUEUE, objects::UNORDERED_QUEUE);
-    }
-
-    #[test]
-    fn queues_of_distinct_values_agree_with_the_oracle() {
-        let made = |seed| with_distinct_values(seed, history(seed, objects::QUEUE));
-        compare_all(Queue::default, objects::QUEUE, made);
-    }
-
-    #[test]
-    fn stacks_agree_with_the_oracle() {
-        compare(Stack::default, objects::STACK, objects::STACK);
-    }
-
-    #[test]
-    fn stacks_of_distinct_values_agree_with_the_oracle() {
-        let made = |seed| with_distinct_values(seed, history(seed, objects::STACK));
-        compare_all(Stack::default, objects::STACK, made);
-    }
-
-    #[test]
-    fn priority_queues_agree_with_the_oracle() {
-        compare(PriorityQueue::default, objects::PRIORITY_QUEUE, objects::PRIORITY_QUEUE);
-    }
-
-    #[test]
-    fn priority_queues_of_distinct_values_agree_with_the_oracle() {
-        let made = |seed| with_distinct_values(seed, history(seed, objects::PRIORITY_QUEUE));
-        compare_all(PriorityQueue::default, objects::PRIORITY_QUEUE, made);
-    }
-
-    #[test]
-    fn queues_of_distinct_values_agree_with_the_search() {
-        compare_with_search(Queue::default, quorate_checker::Object::Queue);
-    }
-
-    #[test]
-    fn stacks_of_distinct_values_agree_with_the_search() {
-        compare_with_search(Stack::default, quorate_checker::Object::Stack);
-    }
-
-    #[test]
-    fn priority_queues_of_distinct_values_agree_with_the_search() {
-        compare_with_search(PriorityQueue::default, quorate_checker::Object::PriorityQueue);
-    }
-
     /// Here, hundreds of values must have been popped, by one pop of unknown outcome too few. No search can confirm that.
     #[test]
+    #[ignore = "it depends on real time"]
     fn a_settled_verdict_does_not_wait_for_the_budget() {
         static QUESTIONS: AtomicU64 = AtomicU64::new(2_000_000);
         let object = quorate_checker::Object::Stack;

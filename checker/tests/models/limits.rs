@@ -262,6 +262,7 @@ mod slow {
     use super::*;
 
     #[test]
+    #[ignore = "it depends on real time"]
     fn every_check_ends_soon_after_its_limits() {
         static QUESTIONS: AtomicU64 = AtomicU64::new(0);
         let (cancel, begun) = (Cancel::after(&QUESTIONS), Instant::now());

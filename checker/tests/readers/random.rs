@@ -110,59 +110,55 @@ proptest! {
     }
 }
 
-mod slow {
-    use super::*;
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
 
-    proptest! {
-        #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
-
-        #[test]
-        fn damaged_files_are_handled(
-            mut file in some_file(),
-            damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..4),
-            cut in prop::option::of(any::<prop::sample::Index>()),
-        ) {
-            for (place, byte) in damage {
-                let place = place.index(file.len());
-                file[place] = byte;
-            }
-            if let Some(cut) = cut {
-                file.truncate(cut.index(file.len() + 1));
-            }
-            do_everything(&file);
+    #[test]
+    fn damaged_files_are_handled(
+        mut file in some_file(),
+        damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..4),
+        cut in prop::option::of(any::<prop::sample::Index>()),
+    ) {
+        for (place, byte) in damage {
+            let place = place.index(file.len());
+            file[place] = byte;
         }
-
-        #[test]
-        fn events_survive_a_round_trip_through_json_lines(events in some_events()) {
-            let mut file = Vec::new();
-            for event in &events {
-                write_jsonl(&mut file, event).unwrap();
-            }
-            let read: Vec<Event> = Reader::new(&file[..], Some(Format::Jsonl))
-                .unwrap()
-                .map(|event| event.map(|event| Event { line: 0, ..event }).unwrap())
-                .collect();
-            let mut events = events;
-            for event in &mut events {
-                event.extra.sort_by(|a, b| a.0.cmp(&b.0));
-            }
-            prop_assert_eq!(read, events);
+        if let Some(cut) = cut {
+            file.truncate(cut.index(file.len() + 1));
         }
+        do_everything(&file);
+    }
 
-        #[test]
-        fn events_survive_a_round_trip_through_edn(events in some_events()) {
-            let mut file = Vec::new();
-            for event in &events {
-                write_edn(&mut file, event).unwrap();
-            }
-            let read: Result<Vec<Event>, _> = Reader::new(&file[..], Some(Format::Edn)).unwrap().collect();
-            let read = read.unwrap_or_else(|e| panic!("{e}\n{}", String::from_utf8_lossy(&file)));
-            prop_assert_eq!(read.len(), events.len());
-            for (read, event) in read.iter().zip(&events) {
-                prop_assert_eq!((read.process, read.kind, &read.f), (event.process, event.kind, &event.f));
-                if event.key.is_none() {
-                    prop_assert_eq!(read.value.to_string(), event.value.to_string());
-                }
+    #[test]
+    fn events_survive_a_round_trip_through_json_lines(events in some_events()) {
+        let mut file = Vec::new();
+        for event in &events {
+            write_jsonl(&mut file, event).unwrap();
+        }
+        let read: Vec<Event> = Reader::new(&file[..], Some(Format::Jsonl))
+            .unwrap()
+            .map(|event| event.map(|event| Event { line: 0, ..event }).unwrap())
+            .collect();
+        let mut events = events;
+        for event in &mut events {
+            event.extra.sort_by(|a, b| a.0.cmp(&b.0));
+        }
+        prop_assert_eq!(read, events);
+    }
+
+    #[test]
+    fn events_survive_a_round_trip_through_edn(events in some_events()) {
+        let mut file = Vec::new();
+        for event in &events {
+            write_edn(&mut file, event).unwrap();
+        }
+        let read: Result<Vec<Event>, _> = Reader::new(&file[..], Some(Format::Edn)).unwrap().collect();
+        let read = read.unwrap_or_else(|e| panic!("{e}\n{}", String::from_utf8_lossy(&file)));
+        prop_assert_eq!(read.len(), events.len());
+        for (read, event) in read.iter().zip(&events) {
+            prop_assert_eq!((read.process, read.kind, &read.f), (event.process, event.kind, &event.f));
+            if event.key.is_none() {
+                prop_assert_eq!(read.value.to_string(), event.value.to_string());
             }
         }
     }

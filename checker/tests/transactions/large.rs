@@ -158,18 +158,14 @@ fn the_work_for_each_transaction_does_not_grow_with_the_history() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn lists_read_from_snapshots_have_snapshot_isolation() {
-        let expected = [
-            (Isolation::StrictSerializable, Verdict::Invalid),
-            (Isolation::StrongSnapshotIsolation, Verdict::Valid),
-            (Isolation::Serializable, Verdict::Invalid),
-        ];
-        for seed in 0..15 {
-            decide(Store::LISTS, seed, &expected);
-        }
+#[test]
+fn lists_read_from_snapshots_have_snapshot_isolation() {
+    let expected = [
+        (Isolation::StrictSerializable, Verdict::Invalid),
+        (Isolation::StrongSnapshotIsolation, Verdict::Valid),
+        (Isolation::Serializable, Verdict::Invalid),
+    ];
+    for seed in 0..15 {
+        decide(Store::LISTS, seed, &expected);
     }
 }

@@ -5,7 +5,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::common::{rng, scaled};
+use super::common::{at_least, rng};
 use super::is_proved;
 use super::verdicts::Verdicts;
 
@@ -138,44 +138,39 @@ fn reads(txn: &Txn, items: &[State], omitted: &[State]) -> bool {
     })
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn predicate_reads_agree_with_the_definitions() {
-        let defined = [
-            Isolation::Serializable,
-            Isolation::RepeatableRead,
-            Isolation::SnapshotIsolation,
-            Isolation::ReadCommitted,
-        ];
-        let (mut verdicts, mut phantoms) = (Verdicts::default(), 0);
-        for seed in 0..scaled(110_000) {
-            let (initial, txns) = random(&mut rng(seed));
-            let text = jsonl(initial, &txns);
-            let events = Reader::new(text.as_bytes(), None).expect("it is JSON");
-            let recorded =
-                LoadedHistory::read(events, &HistoryOptions::default()).expect("it is well-formed");
-            let is_complete =
-                recorded.caveat.as_ref().is_none_or(|why| !why.to_string().contains("predicate"));
-            let txns: Vec<&Txn> = txns.iter().filter(|txn| txn.outcome != "fail").collect();
-            let expected = defined.map(|level| holds(level, &[initial], &txns));
-            phantoms += u32::from(expected[0] != expected[1]);
-            let other = Isolation::ALL[seed as usize % Isolation::ALL.len()];
-            for (level, holds) in
-                [(other, None)].into_iter().chain(defined.into_iter().zip(expected.map(Some)))
-            {
-                let result =
-                    recorded.at_level(level, Budget::GENEROUS).expect("it is of transactions");
-                let context = || format!("{level}: seed {seed}\n{text}{result:?}");
-                is_proved(&recorded, (level, &result), seed, &context);
-                if let Some(holds) = holds.filter(|holds| *holds || is_complete) {
-                    assert_eq!(result.verdict() == Verdict::Valid, holds, "{}", context());
-                    verdicts.add(level, holds);
-                }
+#[test]
+fn predicate_reads_agree_with_the_definitions() {
+    let defined = [
+        Isolation::Serializable,
+        Isolation::RepeatableRead,
+        Isolation::SnapshotIsolation,
+        Isolation::ReadCommitted,
+    ];
+    let (mut verdicts, mut phantoms) = (Verdicts::default(), 0);
+    for seed in 0..at_least(110_000) {
+        let (initial, txns) = random(&mut rng(seed));
+        let text = jsonl(initial, &txns);
+        let events = Reader::new(text.as_bytes(), None).expect("it is JSON");
+        let recorded =
+            LoadedHistory::read(events, &HistoryOptions::default()).expect("it is well-formed");
+        let is_complete =
+            recorded.caveat.as_ref().is_none_or(|why| !why.to_string().contains("predicate"));
+        let txns: Vec<&Txn> = txns.iter().filter(|txn| txn.outcome != "fail").collect();
+        let expected = defined.map(|level| holds(level, &[initial], &txns));
+        phantoms += u32::from(expected[0] != expected[1]);
+        let other = Isolation::ALL[seed as usize % Isolation::ALL.len()];
+        for (level, holds) in
+            [(other, None)].into_iter().chain(defined.into_iter().zip(expected.map(Some)))
+        {
+            let result = recorded.at_level(level, Budget::GENEROUS).expect("it is of transactions");
+            let context = || format!("{level}: seed {seed}\n{text}{result:?}");
+            is_proved(&recorded, (level, &result), seed, &context);
+            if let Some(holds) = holds.filter(|holds| *holds || is_complete) {
+                assert_eq!(result.verdict() == Verdict::Valid, holds, "{}", context());
+                verdicts.add(level, holds);
             }
         }
-        assert!(verdicts.are_mixed(defined.len()) >= scaled(100_000));
-        assert!(phantoms > 1000, "only {phantoms}");
     }
+    assert!(verdicts.are_mixed(defined.len()) >= at_least(100_000));
+    assert!(phantoms > 1000, "only {phantoms}");
 }

@@ -41,6 +41,8 @@ impl Ending {
 pub(super) fn quorate(test: &str, dir: &Path, ending: Ending, arguments: &str) -> (i32, String) {
     let mut command = Command::new(env::current_exe().expect("the test program has a path"));
     command.args([test, "--exact", "--nocapture"]).current_dir(dir);
+    // The tests also look at the background of an answer.
+    command.env("QUORATE_LINES", "0");
     let output = command.env(ARGUMENTS, arguments).env(ENDING, format!("{ending:?}")).output();
     let output = output.expect("the test program starts");
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);

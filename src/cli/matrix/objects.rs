@@ -13,8 +13,7 @@ use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
 
-const TEST: &str =
-    "cli::matrix::objects::slow::a_write_is_lost_only_if_the_store_returns_a_later_one";
+const TEST: &str = "cli::matrix::objects::a_write_is_lost_only_if_the_store_returns_a_later_one";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Design {
@@ -264,17 +263,12 @@ fn wrong_results(store: usize, (workload, promise): (&str, &str)) -> Vec<String>
     wrong
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn a_write_is_lost_only_if_the_store_returns_a_later_one() {
-        obey_parent();
-        let pairs: Vec<_> =
-            (0..DESIGNS.len()).flat_map(|store| WORKLOADS.map(|it| (store, it))).collect();
-        let wrong =
-            pairs.into_par_iter().flat_map(|(store, workload)| wrong_results(store, workload));
-        let wrong: Vec<String> = wrong.collect();
-        assert!(wrong.is_empty(), "{} wrong results:\n{}", wrong.len(), wrong.join("\n"));
-    }
+#[test]
+fn a_write_is_lost_only_if_the_store_returns_a_later_one() {
+    obey_parent();
+    let pairs: Vec<_> =
+        (0..DESIGNS.len()).flat_map(|store| WORKLOADS.map(|it| (store, it))).collect();
+    let wrong = pairs.into_par_iter().flat_map(|(store, workload)| wrong_results(store, workload));
+    let wrong: Vec<String> = wrong.collect();
+    assert!(wrong.is_empty(), "{} wrong results:\n{}", wrong.len(), wrong.join("\n"));
 }

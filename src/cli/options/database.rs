@@ -176,17 +176,13 @@ mod tests {
         }
     }
 
-    mod slow {
-        use super::*;
+    #[test]
+    fn every_remedy_typed_as_it_is_printed_strengthens_the_guarantee_as_it_says() {
+        assert_remedies_of_all(false);
+    }
 
-        #[test]
-        fn every_remedy_typed_as_it_is_printed_strengthens_the_guarantee_as_it_says() {
-            assert_remedies_of_all(false);
-        }
-
-        #[test]
-        fn every_remedy_does_so_if_clocks_differ() {
-            assert_remedies_of_all(true);
-        }
+    #[test]
+    fn every_remedy_does_so_if_clocks_differ() {
+        assert_remedies_of_all(true);
     }
 }

@@ -216,31 +216,27 @@ fn each_sample_passes_until_it_is_edited() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn no_damage_makes_a_gate_pass() {
-        let (mut codes, mut passes) = (std::collections::BTreeSet::new(), Vec::new());
-        for (sample, seed) in
-            SAMPLES.iter().flat_map(|sample| (0..120).map(move |seed| (sample, seed)))
-        {
-            let (mut files, mut rng) = (sample.edited(), Rng::seed_from_u64(seed));
-            for _ in 0..=seed % 3 {
-                sample.damage(&mut files, &mut rng);
-            }
-            let code = sample.gate(&files);
-            if code == 0 {
-                let original =
-                    sample.edited().into_iter().map(|(_, text)| text).collect::<String>();
-                let lines = files.iter().flat_map(|(_, text)| text.lines());
-                let new: Vec<&str> = lines.filter(|line| !original.contains(line)).collect();
-                let names: Vec<&String> = files.iter().map(|(name, _)| name).collect();
-                passes.push(format!("{:?}, seed {seed}: {new:?} in {names:?}", sample.edit));
-            }
-            codes.insert(code);
+#[test]
+fn no_damage_makes_a_gate_pass() {
+    let seeds = if std::env::var_os("QUORATE_FULL").is_some() { 120 } else { 8 };
+    let (mut codes, mut passes) = (std::collections::BTreeSet::new(), Vec::new());
+    for (sample, seed) in
+        SAMPLES.iter().flat_map(|sample| (0..seeds).map(move |seed| (sample, seed)))
+    {
+        let (mut files, mut rng) = (sample.edited(), Rng::seed_from_u64(seed));
+        for _ in 0..=seed % 3 {
+            sample.damage(&mut files, &mut rng);
         }
-        assert!(passes.is_empty(), "{}", passes.join("\n"));
-        assert!(codes.contains(&1) && codes.contains(&254), "{codes:?}");
+        let code = sample.gate(&files);
+        if code == 0 {
+            let original = sample.edited().into_iter().map(|(_, text)| text).collect::<String>();
+            let lines = files.iter().flat_map(|(_, text)| text.lines());
+            let new: Vec<&str> = lines.filter(|line| !original.contains(line)).collect();
+            let names: Vec<&String> = files.iter().map(|(name, _)| name).collect();
+            passes.push(format!("{:?}, seed {seed}: {new:?} in {names:?}", sample.edit));
+        }
+        codes.insert(code);
     }
+    assert!(passes.is_empty(), "{}", passes.join("\n"));
+    assert!(codes.contains(&1) && codes.contains(&254), "{codes:?}");
 }

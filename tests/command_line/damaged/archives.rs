@@ -3,6 +3,7 @@
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::{BUGGY, CORRECT, Damage, Files, SMALL, Shell, finding_of, read_json};
+use crate::size::{all_or_each, full_or};
 
 /// The store of the night that was killed. It started after the others.
 const KILLED: &str = "nights/campaigns/killed/";
@@ -99,80 +100,73 @@ fn is_only_output(file: &str) -> bool {
         || ["lock", ".svg", ".html"].iter().any(|end| file.ends_with(end))
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn each_file_of_an_archive_can_be_damaged() {
+    let intact = archive();
+    let first_night = intact.below("nights/campaigns/")[0].rsplit_once('/').expect("a store").0;
+    let mut files = intact.below("nights/");
+    files.retain(|file| !file.starts_with(&format!("{first_night}/")) && !is_only_output(file));
+    assert!(files.len() >= 15, "{files:?}");
+    // Of a night that has ended, only the summary is read. Its other files take turns with the kinds of damage.
+    let is_read = |file: &str| {
+        !file.starts_with("nights/campaigns/")
+            || file.starts_with(KILLED)
+            || file.ends_with("summary.json")
+    };
+    let cases = files.iter().enumerate().flat_map(|(nth, file)| {
+        let damages = Damage::ALL.into_iter().enumerate();
+        let chosen =
+            damages.filter(move |(kind, _)| is_read(file) || *kind == nth % Damage::ALL.len());
+        chosen.map(move |(_, damage)| (*file, damage))
+    });
+    all_or_each(cases, 7)
+        .into_par_iter()
+        .for_each(|(file, damage)| assert_goes_on(&intact, file, damage, 1));
+}
 
-    #[test]
-    fn each_file_of_an_archive_can_be_damaged() {
-        let intact = archive();
-        let first_night = intact.below("nights/campaigns/")[0].rsplit_once('/').expect("a store").0;
-        let mut files = intact.below("nights/");
-        files.retain(|file| !file.starts_with(&format!("{first_night}/")) && !is_only_output(file));
-        assert!(files.len() >= 15, "{files:?}");
-        // Of a night that has ended, only the summary is read. Its other files take turns with the kinds of damage.
-        let is_read = |file: &str| {
-            !file.starts_with("nights/campaigns/")
-                || file.starts_with(KILLED)
-                || file.ends_with("summary.json")
-        };
-        let cases = files.iter().enumerate().flat_map(|(nth, file)| {
-            let damages = Damage::ALL.into_iter().enumerate();
-            let chosen =
-                damages.filter(move |(kind, _)| is_read(file) || *kind == nth % Damage::ALL.len());
-            chosen.map(move |(_, damage)| (*file, damage))
-        });
-        cases
-            .collect::<Vec<_>>()
-            .into_par_iter()
-            .for_each(|(file, damage)| assert_goes_on(&intact, file, damage, 1));
-    }
-
-    #[test]
-    fn every_file_of_an_archive_survives_every_damage_in_many_places() {
-        let intact = archive();
-        intact.below("nights/").into_par_iter().for_each(|file| {
-            for damage in Damage::ALL {
-                let has_place =
-                    [Damage::Truncated, Damage::LinesLost, Damage::Nuls].contains(&damage);
-                for seed in 1..=if has_place { 8 } else { 1 } {
-                    assert_goes_on(&intact, file, damage, seed);
-                }
+#[test]
+fn every_file_of_an_archive_survives_every_damage_in_many_places() {
+    let intact = archive();
+    all_or_each(intact.below("nights/"), 11).into_par_iter().for_each(|file| {
+        for damage in Damage::ALL {
+            let has_place = [Damage::Truncated, Damage::LinesLost, Damage::Nuls].contains(&damage);
+            for seed in 1..=if has_place { full_or(8, 1) } else { 1 } {
+                assert_goes_on(&intact, file, damage, seed);
             }
-        });
-    }
+        }
+    });
+}
 
-    #[test]
-    fn failures_that_cannot_be_examined_stop_one_night_and_are_kept() {
-        let shell = archive().with(&format!("{KILLED}campaign.json"), Damage::Emptied, 1).shell();
-        let night =
-            format!("torture gone.toml {SMALL} --runs 1 --seed 9 --archive nights --max-size 1kB");
-        // Nights of the same second are ordered by their names, and `killed` would come last.
-        std::thread::sleep(std::time::Duration::from_secs(1));
-        shell.quorate(&night).ends(2);
-        shell.quorate(&night).ends(0);
-        assert!(shell.path(&format!("{KILLED}rows.jsonl")).exists());
-    }
+#[test]
+fn failures_that_cannot_be_examined_stop_one_night_and_are_kept() {
+    let shell = archive().with(&format!("{KILLED}campaign.json"), Damage::Emptied, 1).shell();
+    let night =
+        format!("torture gone.toml {SMALL} --runs 1 --seed 9 --archive nights --max-size 1kB");
+    // Nights of the same second are ordered by their names, and `killed` would come last.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    shell.quorate(&night).ends(2);
+    shell.quorate(&night).ends(0);
+    assert!(shell.path(&format!("{KILLED}rows.jsonl")).exists());
+}
 
-    #[test]
-    fn a_summary_that_was_pruned_and_damaged_does_not_block_and_a_newer_one_does() {
-        let shell = Shell::new();
-        shell.write("w.toml", CORRECT);
-        let night =
-            format!("torture w.toml {SMALL} --runs 1 --seed 1 --archive nights --max-size 1kB");
-        shell.quorate(&night).ends(0);
-        let mut files = Files::of(&shell.path(""));
-        let [summary] = files.below("nights/campaigns/")[..] else { panic!("{files:?}") };
-        let summary = summary.to_owned();
-        assert!(
-            files
-                .with(&summary, Damage::Nuls, 1)
-                .shell()
-                .quorate(&night)
-                .ends(0)
-                .err
-                .contains(&summary)
-        );
-        files.edit_json(&summary, |it| it["version"] = 99.into());
-        assert!(files.shell().quorate(&night).ends(254).err.contains("a newer version"));
-    }
+#[test]
+fn a_summary_that_was_pruned_and_damaged_does_not_block_and_a_newer_one_does() {
+    let shell = Shell::new();
+    shell.write("w.toml", CORRECT);
+    let night = format!("torture w.toml {SMALL} --runs 1 --seed 1 --archive nights --max-size 1kB");
+    shell.quorate(&night).ends(0);
+    let mut files = Files::of(&shell.path(""));
+    let [summary] = files.below("nights/campaigns/")[..] else { panic!("{files:?}") };
+    let summary = summary.to_owned();
+    assert!(
+        files
+            .with(&summary, Damage::Nuls, 1)
+            .shell()
+            .quorate(&night)
+            .ends(0)
+            .err
+            .contains(&summary)
+    );
+    files.edit_json(&summary, |it| it["version"] = 99.into());
+    assert!(files.shell().quorate(&night).ends(254).err.contains("a newer version"));
 }

@@ -33,6 +33,7 @@ enum Path {
     Follower,
 }
 
+use crate::size::full_or;
 use Path::{Follower, Leader, Nearest};
 use Waits::{AllLive, LocalMajority, Majority, MajorityOfEachRegion, Nodes};
 
@@ -206,7 +207,7 @@ impl Cluster {
 
 /// The clusters that are drawn for each setting.
 fn rounds() -> usize {
-    if std::env::var_os("QUORATE_SAMPLE").is_some() { 1 } else { 4 }
+    full_or(4, 1)
 }
 
 fn region(name: &Value) -> Option<usize> {

@@ -74,26 +74,22 @@ fn check_all(consistency: &str) {
     }
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn the_three_commands_agree_on_linearizability() {
+    check_all("linearizable");
+}
 
-    #[test]
-    fn the_three_commands_agree_on_linearizability() {
-        check_all("linearizable");
-    }
+#[test]
+fn the_three_commands_agree_on_weak_regularity() {
+    check_all("weakly-regular");
+}
 
-    #[test]
-    fn the_three_commands_agree_on_weak_regularity() {
-        check_all("weakly-regular");
-    }
+#[test]
+fn the_three_commands_agree_on_sequential_consistency() {
+    check_all("sequential");
+}
 
-    #[test]
-    fn the_three_commands_agree_on_sequential_consistency() {
-        check_all("sequential");
-    }
-
-    #[test]
-    fn the_three_commands_agree_on_eventual_consistency() {
-        check_all("eventual");
-    }
+#[test]
+fn the_three_commands_agree_on_eventual_consistency() {
+    check_all("eventual");
 }

@@ -89,28 +89,23 @@ fn correct_protocols_pass() {
     }
 }
 
-mod slow {
-    use super::*;
+#[test]
+fn there_are_at_least_40_mutants_with_distinct_names() {
+    let all = Mutant::all();
+    assert!(all.len() >= 40, "only {}", all.len());
+    // Mutants are equal if their names are.
+    let mut abouts: Vec<&str> = all.iter().map(|mutant| mutant.about()).collect();
+    abouts.sort_unstable();
+    abouts.dedup();
+    assert_eq!(abouts.len(), all.len());
+}
 
-    #[test]
-    fn there_are_at_least_40_mutants_with_distinct_names() {
-        let all = Mutant::all();
-        assert!(all.len() >= 40, "only {}", all.len());
-        // Mutants are equal if their names are.
-        let mut abouts: Vec<&str> = all.iter().map(|mutant| mutant.about()).collect();
-        abouts.sort_unstable();
-        abouts.dedup();
-        assert_eq!(abouts.len(), all.len());
-    }
-
-    /// Mutants shared with registers are also caught by workloads of counters and sets alone.
-    #[test]
-    fn counters_and_sets_catch_every_mutant_of_crdts() {
-        let grows = |workload: &Workload| workload.config.protocol == Protocol::Crdt;
-        let workloads: Vec<Workload> = standard().into_iter().filter(grows).collect();
-        let bugs = Protocol::Crdt.mutants();
-        let survivors: Vec<Mutant> =
-            bugs.filter(|bug| caught(&workloads, *bug).is_none()).collect();
-        assert_eq!(survivors, Vec::<Mutant>::new(), "{SEEDS} seeds catch all");
-    }
+/// Mutants shared with registers are also caught by workloads of counters and sets alone.
+#[test]
+fn counters_and_sets_catch_every_mutant_of_crdts() {
+    let grows = |workload: &Workload| workload.config.protocol == Protocol::Crdt;
+    let workloads: Vec<Workload> = standard().into_iter().filter(grows).collect();
+    let bugs = Protocol::Crdt.mutants();
+    let survivors: Vec<Mutant> = bugs.filter(|bug| caught(&workloads, *bug).is_none()).collect();
+    assert_eq!(survivors, Vec::<Mutant>::new(), "{SEEDS} seeds catch all");
 }

@@ -32,10 +32,24 @@ fn steps(results: &[KeyResult]) -> u64 {
     steps.sum()
 }
 
+#[test]
+fn every_key_gets_its_full_budget_if_all_must_be_decided() {
+    let budget = Budget { steps: 30_000, ..Budget::GENEROUS };
+    let recorded = read(&appends::history(1, &[(HARD, true), (EASY, true), (EASY, false)]));
+    let mut seen = 0;
+    let examined = examine(&recorded, budget, Until::AllDecided, false, || seen += 1);
+    assert_eq!(seen, 3, "one callback per key");
+    let results = results(examined);
+    let verdicts: Vec<Verdict> = results.iter().map(KeyResult::verdict).collect();
+    assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid, Verdict::Valid]);
+    assert_eq!(steps(&results), budget.steps);
+}
+
 mod slow {
     use super::*;
 
     #[test]
+    #[ignore = "it depends on real time"]
     fn a_violation_is_found_before_the_search_of_harder_keys() {
         let mut keys = vec![(HARD, true); 12];
         keys.push((EASY, true));
@@ -52,21 +66,9 @@ mod slow {
         }
     }
 
-    #[test]
-    fn every_key_gets_its_full_budget_if_all_must_be_decided() {
-        let budget = Budget { steps: 30_000, ..Budget::GENEROUS };
-        let recorded = read(&appends::history(1, &[(HARD, true), (EASY, true), (EASY, false)]));
-        let mut seen = 0;
-        let examined = examine(&recorded, budget, Until::AllDecided, false, || seen += 1);
-        assert_eq!(seen, 3, "one callback per key");
-        let results = results(examined);
-        let verdicts: Vec<Verdict> = results.iter().map(KeyResult::verdict).collect();
-        assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid, Verdict::Valid]);
-        assert_eq!(steps(&results), budget.steps);
-    }
-
     /// A search that would take hours stops when its flag is set, and keeps the results so far.
     #[test]
+    #[ignore = "it depends on real time"]
     fn a_cancelled_check_keeps_its_results_so_far() {
         static FLAG: AtomicBool = AtomicBool::new(false);
         let budget = Budget { steps: u64::MAX, cancel: Cancel::when(&FLAG), ..Budget::GENEROUS };

@@ -116,7 +116,7 @@ fn explain_calls_nothing_durable_that_can_lose_a_write() {
 fn a_run_guarantees_what_explain_does_and_nothing_that_can_lose_a_write() {
     let mut model = Model::default();
     let cases = cases().into_iter().filter(|case| case.register.n > 1 && !case.register.has_wipes);
-    for Case { options, register } in all_or_each(cases.collect(), 97) {
+    for Case { options, register } in all_or_each(cases, 97) {
         let (_, result) =
             quorate(&format!("run {options} --ops 1 --keys 1 --clients 2 --seed 1"), &[]);
         let is_guaranteed = match result["durability"]["promise"].as_str() {

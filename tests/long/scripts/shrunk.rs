@@ -72,49 +72,45 @@ fn runs_without_recovery_are_shrunk() {
     assert_eq!(early.map(|workload| workload.clients), Some(workload.clients));
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn shrunk_workloads_are_small_and_show_the_same_anomaly() {
-        let mut ops = Vec::new();
-        for path in [
-            "first-steps/stale-read.toml",
-            "first-steps/new-old-inversion.toml",
-            "first-steps/lost-write-clock-skew.toml",
-            "first-steps/lost-write-unsynced.toml",
-            "protocols/siblings.toml",
-            "protocols/sloppy.toml",
-            "protocols/voting.toml",
-            "famous/redis-wait.toml",
-            "famous/consul-stale.toml",
-            "protocols/chain-any.toml",
-        ] {
-            let mut workload = load(path);
-            workload.clients.ops = workload.clients.ops.min(2_000);
-            let Some((seed, shrunk)) = (1..20).find_map(|seed| {
-                let shrunk = shrink(&workload, Seed(seed), None, Cancel::NEVER, &mut |_| true);
-                shrunk.ok().map(|shrunk| (seed, shrunk))
-            }) else {
-                panic!("{path}: no violation with 20 seeds");
-            };
-            let what =
-                format!("{path}, seed {seed}, {:?}:\n{}", shrunk.after, shrunk.workload.to_toml());
-            assert!(shrunk.after.ops <= 10 && shrunk.after.faults <= 8, "{what}");
-            ops.push(shrunk.after.ops);
-            // The saved workload reproduces the anomaly on its own.
-            let file = File::parse(Path::new("story.toml"), &shrunk.workload.to_toml());
-            let again = file.expect("it is TOML").resolve().expect("a valid workload");
-            assert_eq!(again.expect, Expectation::Anomaly(shrunk.anomaly));
-            let run = simulate(&again, Seed(99), None, &mut |_| true).expect("no file is written");
-            let judged = judge(&again, run, Budget::GENEROUS, || {});
-            assert_eq!(judged.headline.met(), Some(true), "{what}");
-            // Every step of its script is possible.
-            let script = again.script.expect("it is a script");
-            let config = Arc::new(again.config.clone());
-            assert!(script.perform(&config).is_ok(), "{what}");
-        }
-        ops.sort_unstable();
-        assert!(ops[ops.len() / 2] <= 5, "{ops:?}");
+#[test]
+fn shrunk_workloads_are_small_and_show_the_same_anomaly() {
+    let mut ops = Vec::new();
+    for path in [
+        "first-steps/stale-read.toml",
+        "first-steps/new-old-inversion.toml",
+        "first-steps/lost-write-clock-skew.toml",
+        "first-steps/lost-write-unsynced.toml",
+        "protocols/siblings.toml",
+        "protocols/sloppy.toml",
+        "protocols/voting.toml",
+        "famous/redis-wait.toml",
+        "famous/consul-stale.toml",
+        "protocols/chain-any.toml",
+    ] {
+        let mut workload = load(path);
+        workload.clients.ops = workload.clients.ops.min(2_000);
+        let Some((seed, shrunk)) = (1..20).find_map(|seed| {
+            let shrunk = shrink(&workload, Seed(seed), None, Cancel::NEVER, &mut |_| true);
+            shrunk.ok().map(|shrunk| (seed, shrunk))
+        }) else {
+            panic!("{path}: no violation with 20 seeds");
+        };
+        let what =
+            format!("{path}, seed {seed}, {:?}:\n{}", shrunk.after, shrunk.workload.to_toml());
+        assert!(shrunk.after.ops <= 10 && shrunk.after.faults <= 8, "{what}");
+        ops.push(shrunk.after.ops);
+        // The saved workload reproduces the anomaly on its own.
+        let file = File::parse(Path::new("story.toml"), &shrunk.workload.to_toml());
+        let again = file.expect("it is TOML").resolve().expect("a valid workload");
+        assert_eq!(again.expect, Expectation::Anomaly(shrunk.anomaly));
+        let run = simulate(&again, Seed(99), None, &mut |_| true).expect("no file is written");
+        let judged = judge(&again, run, Budget::GENEROUS, || {});
+        assert_eq!(judged.headline.met(), Some(true), "{what}");
+        // Every step of its script is possible.
+        let script = again.script.expect("it is a script");
+        let config = Arc::new(again.config.clone());
+        assert!(script.perform(&config).is_ok(), "{what}");
     }
+    ops.sort_unstable();
+    assert!(ops[ops.len() / 2] <= 5, "{ops:?}");
 }

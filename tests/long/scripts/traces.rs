@@ -154,48 +154,34 @@ fn a_diagram_has_every_message_operation_and_value() {
     assert_eq!(drawn.incidents.last(), Some(&crashed));
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn the_script_of_a_recording_reproduces_the_run() {
-        for protocol in Protocol::ALL.iter().copied() {
-            let workload = wild(protocol);
-            let mut steps = Vec::new();
-            for seed in (0..8).map(Seed) {
-                let (_, recording) =
-                    simulate_recording(&workload, seed, &mut |_| true).expect("no file is written");
-                let scripted = scripted(&workload, &recording);
-                assert_eq!(seen(&scripted, seed), seen(&workload, seed), "{protocol:?}, {seed}");
-                let (_, again) =
-                    simulate_recording(&scripted, seed, &mut |_| true).expect("no file is written");
-                let of = |recording: &Recording| -> Vec<(u64, Step)> {
-                    recording
-                        .moments
-                        .iter()
-                        .map(|moment| (moment.at, moment.step.clone()))
-                        .collect()
-                };
-                assert_eq!(of(&again), of(&recording), "{protocol:?}, {seed}");
-                steps.extend(recording.moments.into_iter().map(|moment| moment.step));
-            }
-            for (what, happens) in [
-                ("crash", steps.iter().any(|step| matches!(step, Step::Crash { .. }))),
-                ("wipe", steps.iter().any(|step| matches!(step, Step::Wipe { .. }))),
-                ("loss", steps.iter().any(|step| matches!(step, Step::Drop(_)))),
-                ("double", steps.iter().any(|step| matches!(step, Step::Duplicate(_)))),
-                (
-                    "broken connection",
-                    steps.iter().any(|step| matches!(step, Step::Disconnect { .. })),
-                ),
-                (
-                    "client that gives up",
-                    steps.iter().any(|step| matches!(step, Step::GiveUp { .. })),
-                ),
-                ("clock", steps.iter().any(|step| matches!(step, Step::SetClock { .. }))),
-            ] {
-                assert!(happens, "{protocol:?}: no {what}");
-            }
+#[test]
+fn the_script_of_a_recording_reproduces_the_run() {
+    for protocol in Protocol::ALL.iter().copied() {
+        let workload = wild(protocol);
+        let mut steps = Vec::new();
+        for seed in (0..8).map(Seed) {
+            let (_, recording) =
+                simulate_recording(&workload, seed, &mut |_| true).expect("no file is written");
+            let scripted = scripted(&workload, &recording);
+            assert_eq!(seen(&scripted, seed), seen(&workload, seed), "{protocol:?}, {seed}");
+            let (_, again) =
+                simulate_recording(&scripted, seed, &mut |_| true).expect("no file is written");
+            let of = |recording: &Recording| -> Vec<(u64, Step)> {
+                recording.moments.iter().map(|moment| (moment.at, moment.step.clone())).collect()
+            };
+            assert_eq!(of(&again), of(&recording), "{protocol:?}, {seed}");
+            steps.extend(recording.moments.into_iter().map(|moment| moment.step));
+        }
+        for (what, happens) in [
+            ("crash", steps.iter().any(|step| matches!(step, Step::Crash { .. }))),
+            ("wipe", steps.iter().any(|step| matches!(step, Step::Wipe { .. }))),
+            ("loss", steps.iter().any(|step| matches!(step, Step::Drop(_)))),
+            ("double", steps.iter().any(|step| matches!(step, Step::Duplicate(_)))),
+            ("broken connection", steps.iter().any(|step| matches!(step, Step::Disconnect { .. }))),
+            ("client that gives up", steps.iter().any(|step| matches!(step, Step::GiveUp { .. }))),
+            ("clock", steps.iter().any(|step| matches!(step, Step::SetClock { .. }))),
+        ] {
+            assert!(happens, "{protocol:?}: no {what}");
         }
     }
 }

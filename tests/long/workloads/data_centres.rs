@@ -107,203 +107,179 @@ fn conditions(workload: &Workload) -> (Condition, Vec<Condition>) {
     (promise(config, hazards).condition, within)
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn guarantees_hold_at_every_consistency_level() {
-        for sizes in SIZES {
-            let mut starved = Vec::new();
-            for (read, write) in PLAIN.iter().flat_map(|read| PLAIN.map(|write| (*read, write))) {
-                for more in ["read_repair = true", "write_back = true"] {
-                    let workload = cluster(sizes, read, write, more);
-                    if has_guarantee(&workload) {
-                        starved.push(is_starved(&assert_kept(&workload, 1)));
-                    } else {
-                        let what = described(&workload, 1, &judged(&workload, 1));
-                        assert!(what.contains("? Inconclusive: nothing is guaranteed"), "{what}");
-                    }
-                }
-            }
-            for (read, write) in [("SERIAL", "SERIAL"), ("LOCAL_SERIAL", "LOCAL_SERIAL")] {
-                for seed in 1..=seeds() {
-                    starved.push(is_starved(&assert_kept(&cluster(sizes, read, write, ""), seed)));
-                }
-            }
-            assert_most_pass(&starved);
-        }
-    }
-
-    #[test]
-    fn local_quorums_are_regular_only_within_a_data_centre() {
-        let workload = |more| cluster(SIZES[0], "LOCAL_QUORUM", "LOCAL_QUORUM", more);
-        let alone = workload("read_repair = true");
-        let converging = workload("read_repair = true\nanti_entropy = true");
-        for (workload, across, seed) in (1..=seeds()).flat_map(|seed| {
-            [(&alone, "without a guarantee", seed), (&converging, "eventually consistent", seed)]
-        }) {
-            let judged = assert_passed(workload, seed);
-            let headline = judged.headline.to_string();
-            assert!(headline.starts_with("✓ Regular within each data centre"), "{headline}");
-            assert!(headline.contains(across), "{headline}");
-            let within: Vec<_> = judged
-                .in_data_centres
-                .iter()
-                .map(|one| (one.name.as_str(), one.condition))
-                .collect();
-            assert_eq!(within, [("dc1", Condition::Regular), ("dc2", Condition::Regular)]);
-            assert!(judged.in_data_centres.iter().all(|one| one.vacuous.is_empty()), "seed {seed}");
-            let across = judged.hierarchy.verdict(Consistency::WeaklyRegular);
-            assert_eq!(
-                across,
-                Some(Verdict::Invalid),
-                "seed {seed}: no stale read across data centres"
-            );
-        }
-    }
-
-    #[test]
-    fn local_quorum_reads_find_each_quorum_writes_everywhere() {
-        let workload = cluster(SIZES[0], "LOCAL_QUORUM", "EACH_QUORUM", "read_repair = true");
-        let promised = promise(&workload.config, workload.hazards()).condition;
-        assert_eq!(promised, Condition::Regular);
+#[test]
+fn guarantees_hold_at_every_consistency_level() {
+    for sizes in SIZES {
         let mut starved = Vec::new();
-        for seed in 1..=2 * seeds() {
-            let judged = assert_kept(&workload, seed);
-            starved.push(is_starved(&judged));
-            assert_eq!(
-                judged.hierarchy.verdict(Consistency::Regular),
-                Some(Verdict::Valid),
-                "seed {seed}"
-            );
+        for (read, write) in PLAIN.iter().flat_map(|read| PLAIN.map(|write| (*read, write))) {
+            for more in ["read_repair = true", "write_back = true"] {
+                let workload = cluster(sizes, read, write, more);
+                if has_guarantee(&workload) {
+                    starved.push(is_starved(&assert_kept(&workload, 1)));
+                } else {
+                    let what = described(&workload, 1, &judged(&workload, 1));
+                    assert!(what.contains("? Inconclusive: nothing is guaranteed"), "{what}");
+                }
+            }
+        }
+        for (read, write) in [("SERIAL", "SERIAL"), ("LOCAL_SERIAL", "LOCAL_SERIAL")] {
+            for seed in 1..=seeds() {
+                starved.push(is_starved(&assert_kept(&cluster(sizes, read, write, ""), seed)));
+            }
         }
         assert_most_pass(&starved);
     }
+}
 
-    #[test]
-    fn only_local_serial_transactions_lose_updates_of_other_data_centres() {
-        let lost = |level, seed| {
-            let judged = assert_kept(&cluster(SIZES[0], level, level, ""), seed);
-            let is_lost =
-                |anomaly: &Anomaly| matches!(anomaly, Anomaly::LostCas | Anomaly::LostWrite);
-            judged.violations.iter().any(|violation| is_lost(&violation.anomaly))
-                || judged.symptoms.has("lost-cas")
-        };
-        let count = |level| (1..=2 * seeds()).filter(|seed| lost(level, *seed)).count();
-        assert_eq!(count("SERIAL"), 0);
-        let local = count("LOCAL_SERIAL");
-        assert!(local > 5, "only {local} runs lost an update");
+#[test]
+fn local_quorums_are_regular_only_within_a_data_centre() {
+    let workload = |more| cluster(SIZES[0], "LOCAL_QUORUM", "LOCAL_QUORUM", more);
+    let alone = workload("read_repair = true");
+    let converging = workload("read_repair = true\nanti_entropy = true");
+    for (workload, across, seed) in (1..=seeds()).flat_map(|seed| {
+        [(&alone, "without a guarantee", seed), (&converging, "eventually consistent", seed)]
+    }) {
+        let judged = assert_passed(workload, seed);
+        let headline = judged.headline.to_string();
+        assert!(headline.starts_with("✓ Regular within each data centre"), "{headline}");
+        assert!(headline.contains(across), "{headline}");
+        let within: Vec<_> =
+            judged.in_data_centres.iter().map(|one| (one.name.as_str(), one.condition)).collect();
+        assert_eq!(within, [("dc1", Condition::Regular), ("dc2", Condition::Regular)]);
+        assert!(judged.in_data_centres.iter().all(|one| one.vacuous.is_empty()), "seed {seed}");
+        let across = judged.hierarchy.verdict(Consistency::WeaklyRegular);
+        assert_eq!(
+            across,
+            Some(Verdict::Invalid),
+            "seed {seed}: no stale read across data centres"
+        );
     }
+}
 
-    #[test]
-    fn a_mutant_that_counts_remote_replicas_violates_local_guarantees() {
-        let mut workload = cluster(SIZES[0], "LOCAL_QUORUM", "LOCAL_QUORUM", "read_repair = true");
-        workload.config = workload.config.with("mutant", "counts-remote").expect("it has this bug");
-        let broken = (1..=100).map(|seed| judged(&workload, seed));
-        let broken = broken.into_iter().find(|judged| judged.judgement == Judgement::Broken);
-        let broken = broken.expect("the mutant is caught");
-        let headline = broken.headline.to_string();
-        assert!(headline.starts_with("✗ BUG: regularity is guaranteed"), "{headline}");
-        assert_eq!(broken.headline.exit_code(), 1);
-        let within = broken.in_data_centres.iter().find(|one| one.judgement == Judgement::Broken);
-        let name = &within.expect("in one data centre").name;
-        let title = &broken.violations[0].explanation.title;
-        assert!(title.starts_with(&format!("Within {name}: ")), "{title}");
+#[test]
+fn local_quorum_reads_find_each_quorum_writes_everywhere() {
+    let workload = cluster(SIZES[0], "LOCAL_QUORUM", "EACH_QUORUM", "read_repair = true");
+    let promised = promise(&workload.config, workload.hazards()).condition;
+    assert_eq!(promised, Condition::Regular);
+    let mut starved = Vec::new();
+    for seed in 1..=2 * seeds() {
+        let judged = assert_kept(&workload, seed);
+        starved.push(is_starved(&judged));
+        assert_eq!(
+            judged.hierarchy.verdict(Consistency::Regular),
+            Some(Verdict::Valid),
+            "seed {seed}"
+        );
     }
+    assert_most_pass(&starved);
+}
 
-    #[test]
-    fn guarantees_follow_from_the_intersection_of_quorums() {
-        use Condition::{Linearizable, Regular};
-        let of = |sizes, read, write, more| conditions(&cluster(sizes, read, write, more));
-        let nothing = of(SIZES[0], "LOCAL_ONE", "LOCAL_ONE", "").0;
-        assert!(nothing < Condition::WeaklyRegular);
-        let [even, uneven, three] = SIZES;
-        for (sizes, read, write, more, across, within) in [
-            (even, "LOCAL_QUORUM", "LOCAL_QUORUM", "", nothing, vec![Regular; 2]),
-            (even, "LOCAL_QUORUM", "EACH_QUORUM", "", Regular, vec![Regular; 2]),
-            (even, "EACH_QUORUM", "LOCAL_QUORUM", "", Regular, vec![Regular; 2]),
-            (even, "QUORUM", "QUORUM", "", Regular, vec![Regular; 2]),
-            (even, "QUORUM", "LOCAL_QUORUM", "", nothing, vec![nothing; 2]),
-            (even, "LOCAL_ONE", "QUORUM", "", nothing, vec![nothing; 2]),
-            (even, "LOCAL_ONE", "ALL", "", Regular, vec![Regular; 2]),
-            (even, "ALL", "ONE", "", Linearizable, vec![Linearizable; 2]),
-            // Read repair is limited to the data centre of the coordinator.
-            (
-                even,
-                "LOCAL_QUORUM",
-                "EACH_QUORUM",
-                "write_back = true",
-                Regular,
-                vec![Linearizable; 2],
-            ),
-            (even, "QUORUM", "QUORUM", "write_back = true", Linearizable, vec![Linearizable; 2]),
-            // 3 of 4 replicas intersect 2 of 3 replicas in dc1, but may miss the single replica in dc2.
-            (uneven, "QUORUM", "LOCAL_QUORUM", "", nothing, vec![Regular; 2]),
-            // A data centre with a single replica is linearizable.
-            (uneven, "LOCAL_ONE", "LOCAL_ONE", "", nothing, vec![nothing, Linearizable]),
-            (three, "LOCAL_QUORUM", "LOCAL_QUORUM", "", nothing, vec![Linearizable; 3]),
-            (even, "SERIAL", "SERIAL", "", Linearizable, vec![Linearizable; 2]),
-            (even, "LOCAL_SERIAL", "LOCAL_SERIAL", "", nothing, vec![Linearizable; 2]),
-            (even, "SERIAL", "LOCAL_SERIAL", "", nothing, vec![nothing; 2]),
-        ] {
-            let found = of(sizes, read, write, more);
-            assert_eq!(found, (across, within), "{read} and {write} in {sizes}, {more}");
-        }
+#[test]
+fn only_local_serial_transactions_lose_updates_of_other_data_centres() {
+    let lost = |level, seed| {
+        let judged = assert_kept(&cluster(SIZES[0], level, level, ""), seed);
+        let is_lost = |anomaly: &Anomaly| matches!(anomaly, Anomaly::LostCas | Anomaly::LostWrite);
+        judged.violations.iter().any(|violation| is_lost(&violation.anomaly))
+            || judged.symptoms.has("lost-cas")
+    };
+    let count = |level| (1..=2 * seeds()).filter(|seed| lost(level, *seed)).count();
+    assert_eq!(count("SERIAL"), 0);
+    let local = count("LOCAL_SERIAL");
+    assert!(local > 5, "only {local} runs lost an update");
+}
+
+#[test]
+fn a_mutant_that_counts_remote_replicas_violates_local_guarantees() {
+    let mut workload = cluster(SIZES[0], "LOCAL_QUORUM", "LOCAL_QUORUM", "read_repair = true");
+    workload.config = workload.config.with("mutant", "counts-remote").expect("it has this bug");
+    let broken = (1..=100).map(|seed| judged(&workload, seed));
+    let broken = broken.into_iter().find(|judged| judged.judgement == Judgement::Broken);
+    let broken = broken.expect("the mutant is caught");
+    let headline = broken.headline.to_string();
+    assert!(headline.starts_with("✗ BUG: regularity is guaranteed"), "{headline}");
+    assert_eq!(broken.headline.exit_code(), 1);
+    let within = broken.in_data_centres.iter().find(|one| one.judgement == Judgement::Broken);
+    let name = &within.expect("in one data centre").name;
+    let title = &broken.violations[0].explanation.title;
+    assert!(title.starts_with(&format!("Within {name}: ")), "{title}");
+}
+
+#[test]
+fn guarantees_follow_from_the_intersection_of_quorums() {
+    use Condition::{Linearizable, Regular};
+    let of = |sizes, read, write, more| conditions(&cluster(sizes, read, write, more));
+    let nothing = of(SIZES[0], "LOCAL_ONE", "LOCAL_ONE", "").0;
+    assert!(nothing < Condition::WeaklyRegular);
+    let [even, uneven, three] = SIZES;
+    for (sizes, read, write, more, across, within) in [
+        (even, "LOCAL_QUORUM", "LOCAL_QUORUM", "", nothing, vec![Regular; 2]),
+        (even, "LOCAL_QUORUM", "EACH_QUORUM", "", Regular, vec![Regular; 2]),
+        (even, "EACH_QUORUM", "LOCAL_QUORUM", "", Regular, vec![Regular; 2]),
+        (even, "QUORUM", "QUORUM", "", Regular, vec![Regular; 2]),
+        (even, "QUORUM", "LOCAL_QUORUM", "", nothing, vec![nothing; 2]),
+        (even, "LOCAL_ONE", "QUORUM", "", nothing, vec![nothing; 2]),
+        (even, "LOCAL_ONE", "ALL", "", Regular, vec![Regular; 2]),
+        (even, "ALL", "ONE", "", Linearizable, vec![Linearizable; 2]),
+        // Read repair is limited to the data centre of the coordinator.
+        (even, "LOCAL_QUORUM", "EACH_QUORUM", "write_back = true", Regular, vec![Linearizable; 2]),
+        (even, "QUORUM", "QUORUM", "write_back = true", Linearizable, vec![Linearizable; 2]),
+        // 3 of 4 replicas intersect 2 of 3 replicas in dc1, but may miss the single replica in dc2.
+        (uneven, "QUORUM", "LOCAL_QUORUM", "", nothing, vec![Regular; 2]),
+        // A data centre with a single replica is linearizable.
+        (uneven, "LOCAL_ONE", "LOCAL_ONE", "", nothing, vec![nothing, Linearizable]),
+        (three, "LOCAL_QUORUM", "LOCAL_QUORUM", "", nothing, vec![Linearizable; 3]),
+        (even, "SERIAL", "SERIAL", "", Linearizable, vec![Linearizable; 2]),
+        (even, "LOCAL_SERIAL", "LOCAL_SERIAL", "", nothing, vec![Linearizable; 2]),
+        (even, "SERIAL", "LOCAL_SERIAL", "", nothing, vec![nothing; 2]),
+    ] {
+        let found = of(sizes, read, write, more);
+        assert_eq!(found, (across, within), "{read} and {write} in {sizes}, {more}");
     }
+}
 
-    #[test]
-    fn invalid_data_centres_are_rejected() {
-        let refused = |cluster: &str| {
-            let text = format!("[cluster]\n{cluster}");
-            let file = File::parse(Path::new("w.toml"), &text).expect("it is TOML");
-            file.resolve().expect_err("it is refused").to_string()
-        };
-        for (cluster, expected) in [
-            (
-                "nodes = 3\ndata_centres = { a = 2 }",
-                "node \"n3\" is in no data centre; expected each node in one",
-            ),
-            ("nodes = 3\ndata_centres = { a = 3, b = 1 }", "data centre \"b\" has no nodes"),
-            (
-                "nodes = 2\ndata_centres = { a = [\"n1\", \"x\"] }",
-                "no node \"x\"; expected n1 or n2",
-            ),
-            (
-                "nodes = 1\ndata_centres = { a = [\"n1\"], b = [\"n1\"] }",
-                "\"n1\" is in two data centres",
-            ),
-            ("data_centres = {}", "0; expected 1 to 64"),
-            (
-                "protocol = \"lww\"\nread_level = \"QUORUM\"",
-                "expected a field `data_centres` as well",
-            ),
-            (
-                "data_centres = { a = 3 }\nread_level = \"QUORUM\"",
-                "has no effect with protocol abd",
-            ),
-            (
-                "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"quorom\"",
-                "found \"quorom\"; expected ONE, TWO",
-            ),
-            (
-                "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"QUORUM\"\nw = 2",
-                "conflicts with `cluster.read_level`",
-            ),
-            (
-                "protocol = \"lww\"\ndata_centres = { a = 2 }\nwrite_level = \"THREE\"",
-                "requires more than the 2 replicas",
-            ),
-            (
-                "data_centres = { a = 3 }\n[network]\ndata_centre_latency = \"constant 1ms\"",
-                "expected at least two `cluster.data_centres`",
-            ),
-            (
-                "nodes = 3\n[[nemesis]]\nfault = \"partition\"\nshapes = [\"data-centre\"]",
-                "found \"data-centre\"; expected halves",
-            ),
-        ] {
-            let error = refused(cluster);
-            assert!(error.contains(expected), "{error}");
-        }
+#[test]
+fn invalid_data_centres_are_rejected() {
+    let refused = |cluster: &str| {
+        let text = format!("[cluster]\n{cluster}");
+        let file = File::parse(Path::new("w.toml"), &text).expect("it is TOML");
+        file.resolve().expect_err("it is refused").to_string()
+    };
+    for (cluster, expected) in [
+        (
+            "nodes = 3\ndata_centres = { a = 2 }",
+            "node \"n3\" is in no data centre; expected each node in one",
+        ),
+        ("nodes = 3\ndata_centres = { a = 3, b = 1 }", "data centre \"b\" has no nodes"),
+        ("nodes = 2\ndata_centres = { a = [\"n1\", \"x\"] }", "no node \"x\"; expected n1 or n2"),
+        (
+            "nodes = 1\ndata_centres = { a = [\"n1\"], b = [\"n1\"] }",
+            "\"n1\" is in two data centres",
+        ),
+        ("data_centres = {}", "0; expected 1 to 64"),
+        ("protocol = \"lww\"\nread_level = \"QUORUM\"", "expected a field `data_centres` as well"),
+        ("data_centres = { a = 3 }\nread_level = \"QUORUM\"", "has no effect with protocol abd"),
+        (
+            "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"quorom\"",
+            "found \"quorom\"; expected ONE, TWO",
+        ),
+        (
+            "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"QUORUM\"\nw = 2",
+            "conflicts with `cluster.read_level`",
+        ),
+        (
+            "protocol = \"lww\"\ndata_centres = { a = 2 }\nwrite_level = \"THREE\"",
+            "requires more than the 2 replicas",
+        ),
+        (
+            "data_centres = { a = 3 }\n[network]\ndata_centre_latency = \"constant 1ms\"",
+            "expected at least two `cluster.data_centres`",
+        ),
+        (
+            "nodes = 3\n[[nemesis]]\nfault = \"partition\"\nshapes = [\"data-centre\"]",
+            "found \"data-centre\"; expected halves",
+        ),
+    ] {
+        let error = refused(cluster);
+        assert!(error.contains(expected), "{error}");
     }
 }

@@ -133,147 +133,140 @@ fn histories_and_verdicts_are_the_recorded_ones() {
     }
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn guarantees_hold_under_all_faults_at_once() {
-        // The simulator has the first eight kinds in any workload. A wipe can violate any guarantee.
-        let every = FaultKind::KINDS[..8].iter().filter(|kind| **kind != &FaultKind::WIPE);
-        let every: Vec<String> = every.map(|kind| kind.name.to_owned()).collect();
-        let mut linearizable = 0;
-        for (path, text) in texts() {
-            let mut file = File::parse(&path, &text).expect("valid TOML");
-            file.apply_overrides(Overrides {
-                nemesis: Some(every.clone()),
-                ..Overrides::default()
-            });
-            let workload = file.resolve();
-            // Workloads with a script cannot have a nemesis.
-            let Some(workload) = workload.ok().filter(|workload| !workload.expect.is_found())
-            else {
-                continue;
-            };
-            for seed in 1..=seeds() / SEEDS {
-                let judged = judged(&workload, seed);
-                let what = format!("{}, seed {seed}: {:?}", workload.name, judged.violations);
-                assert_ne!(judged.judgement, Judgement::Broken, "{what}");
-                linearizable += u64::from(judged.judgement == Judgement::Kept);
-            }
-        }
-        assert!(linearizable > 15, "only {linearizable} runs kept their guarantee");
-    }
-
-    #[test]
-    fn replicas_converge_only_with_anti_entropy() {
-        let all = workloads();
-        let compares =
-            all.iter().find(|workload| workload.name == "anti-entropy").expect("it is there");
-        let mut compares_not = compares.clone();
-        compares_not.config.anti_entropy = false;
-        for seed in 1..=10 {
-            let agreement = |workload: &Workload| {
-                judged(workload, seed).hierarchy.rows[Consistency::Convergence as usize].verdict()
-            };
-            assert_eq!(agreement(compares), Verdict::Valid, "seed {seed}");
-            assert_eq!(agreement(&compares_not), Verdict::Invalid, "seed {seed}");
-        }
-    }
-
-    #[test]
-    fn every_workload_has_a_description() {
-        for workload in workloads() {
-            assert!(workload.about.ends_with('.'), "{}: {:?}", workload.name, workload.about);
-        }
-    }
-
-    #[test]
-    fn settings_without_effect_on_the_protocol_are_rejected() {
-        let refused = |cluster: &str| {
-            let text = format!("[cluster]\n{cluster}");
-            let file = File::parse(Path::new("w.toml"), &text).expect("it is TOML");
-            file.resolve().expect_err("it is refused").to_string()
+#[test]
+fn guarantees_hold_under_all_faults_at_once() {
+    // The simulator has the first eight kinds in any workload. A wipe can violate any guarantee.
+    let every = FaultKind::KINDS[..8].iter().filter(|kind| **kind != &FaultKind::WIPE);
+    let every: Vec<String> = every.map(|kind| kind.name.to_owned()).collect();
+    let mut linearizable = 0;
+    for (path, text) in texts() {
+        let mut file = File::parse(&path, &text).expect("valid TOML");
+        file.apply_overrides(Overrides { nemesis: Some(every.clone()), ..Overrides::default() });
+        let workload = file.resolve();
+        // Workloads with a script cannot have a nemesis.
+        let Some(workload) = workload.ok().filter(|workload| !workload.expect.is_found()) else {
+            continue;
         };
-        assert_eq!(
-            refused("protocol = \"raft\"\nr = 2"),
-            "w.toml:3: field `cluster.r`: has no effect with protocol raft; expected protocol abd, \
-             abd-single-writer, lww, sloppy, siblings, crdt, voting, gifford, masking or caspaxos"
-        );
-        assert_eq!(
-            refused("acks = 1"),
-            "w.toml:2: field `cluster.acks`: has no effect with protocol abd; expected protocol primary"
-        );
-        assert_eq!(
-            refused("protocol = \"chain\"\nreads = \"lease\""),
-            "w.toml:3: field `cluster.reads`: found \"lease\"; expected tail or any"
-        );
-        assert_eq!(
-            refused("protocol = \"primary\"\nnodes = 3\nacks = 3"),
-            "w.toml:4: field `cluster.acks`: 3; expected 0 to 2"
-        );
-        assert_eq!(
-            refused("protocol = \"primary\"\nacks = \"quorum\""),
-            "w.toml:3: field `cluster.acks`: found \"quorum\"; expected \"insync\", or the number of \
-             backups to wait for"
-        );
-        assert_eq!(
-            refused("protocol = \"lww\"\nplain_writes = true"),
-            "w.toml:3: field `cluster.plain_writes`: has no effect with protocol lww; expected protocol caspaxos"
-        );
-        assert_eq!(
-            refused("nodes = 3\nwitnesses = 3"),
-            "w.toml:3: field `cluster.witnesses`: 3 witnesses >= N = 3: no replica stores values; expected 0 to 2"
-        );
-        assert_eq!(
-            refused("witnesses = 1\nanti_entropy = true"),
-            "w.toml:2: field `cluster.witnesses`: witnesses are the last nodes and have no values to send to \
-             other replicas; expected anti_entropy = false with witnesses"
-        );
-        assert_eq!(
-            refused("protocol = \"members\"\nmembers = [\"n1\", \"n4\"]"),
-            "w.toml:3: field `cluster.members`: no node \"n4\"; expected n1, n2 or n3"
-        );
-        assert_eq!(
-            refused("protocol = \"members\"\nnew_members = []"),
-            "w.toml:3: field `cluster.new_members`: an empty list; expected at least one node"
-        );
-        assert_eq!(
-            refused("protocol = \"members\"\nr = 2\nchange = \"joint\""),
-            "w.toml:3: field `cluster.r`: has no effect with protocol members; expected protocol abd, \
-             abd-single-writer, lww, sloppy, siblings, crdt, voting, gifford, masking or caspaxos"
-        );
-        assert_eq!(
-            refused("quorum_system = \"grid:2x2\"\ncontact = \"random-quorum\""),
-            "w.toml:3: field `cluster.contact`: contact = \"random-quorum\" needs quorums of a fixed size; expected r and w \
-             instead of a system"
-        );
-        assert_eq!(
-            refused("witnesses = 1\nmissing_value = \"guess\""),
-            "w.toml:3: field `cluster.missing_value`: found \"guess\"; expected wait or return-older"
-        );
-        assert_eq!(
-            refused("protocol = \"primary\"\nmin_insync = 2"),
-            "w.toml:3: field `cluster.min_insync`: has no effect without in-sync replicas; expected \
-             acks = \"insync\""
-        );
-    }
-
-    #[test]
-    fn histories_depend_only_on_the_workload_and_the_seed() {
-        for mut workload in workloads() {
-            // `digests.txt` has the whole histories.
-            workload.clients.ops = workload.clients.ops.min(full_or(u64::MAX, 1000));
-            let bytes = recorded(&workload, 1);
-            assert!(!bytes.is_empty());
-            assert!(bytes == recorded(&workload, 1), "{}: not deterministic", workload.name);
-            let matters = bytes != recorded(&workload, 2);
-            assert_eq!(matters, workload.script.is_none(), "{}: effect of the seed", workload.name);
+        for seed in 1..=seeds() / SEEDS {
+            let judged = judged(&workload, seed);
+            let what = format!("{}, seed {seed}: {:?}", workload.name, judged.violations);
+            assert_ne!(judged.judgement, Judgement::Broken, "{what}");
+            linearizable += u64::from(judged.judgement == Judgement::Kept);
         }
     }
+    assert!(linearizable > 15, "only {linearizable} runs kept their guarantee");
+}
 
-    #[test]
-    fn a_resolved_workload_resolves_to_itself() {
-        let everything = "
+#[test]
+fn replicas_converge_only_with_anti_entropy() {
+    let all = workloads();
+    let compares =
+        all.iter().find(|workload| workload.name == "anti-entropy").expect("it is there");
+    let mut compares_not = compares.clone();
+    compares_not.config.anti_entropy = false;
+    for seed in 1..=10 {
+        let agreement = |workload: &Workload| {
+            judged(workload, seed).hierarchy.rows[Consistency::Convergence as usize].verdict()
+        };
+        assert_eq!(agreement(compares), Verdict::Valid, "seed {seed}");
+        assert_eq!(agreement(&compares_not), Verdict::Invalid, "seed {seed}");
+    }
+}
+
+#[test]
+fn every_workload_has_a_description() {
+    for workload in workloads() {
+        assert!(workload.about.ends_with('.'), "{}: {:?}", workload.name, workload.about);
+    }
+}
+
+#[test]
+fn settings_without_effect_on_the_protocol_are_rejected() {
+    let refused = |cluster: &str| {
+        let text = format!("[cluster]\n{cluster}");
+        let file = File::parse(Path::new("w.toml"), &text).expect("it is TOML");
+        file.resolve().expect_err("it is refused").to_string()
+    };
+    assert_eq!(
+        refused("protocol = \"raft\"\nr = 2"),
+        "w.toml:3: field `cluster.r`: has no effect with protocol raft; expected protocol abd, \
+             abd-single-writer, lww, sloppy, siblings, crdt, voting, gifford, masking or caspaxos"
+    );
+    assert_eq!(
+        refused("acks = 1"),
+        "w.toml:2: field `cluster.acks`: has no effect with protocol abd; expected protocol primary"
+    );
+    assert_eq!(
+        refused("protocol = \"chain\"\nreads = \"lease\""),
+        "w.toml:3: field `cluster.reads`: found \"lease\"; expected tail or any"
+    );
+    assert_eq!(
+        refused("protocol = \"primary\"\nnodes = 3\nacks = 3"),
+        "w.toml:4: field `cluster.acks`: 3; expected 0 to 2"
+    );
+    assert_eq!(
+        refused("protocol = \"primary\"\nacks = \"quorum\""),
+        "w.toml:3: field `cluster.acks`: found \"quorum\"; expected \"insync\", or the number of \
+             backups to wait for"
+    );
+    assert_eq!(
+        refused("protocol = \"lww\"\nplain_writes = true"),
+        "w.toml:3: field `cluster.plain_writes`: has no effect with protocol lww; expected protocol caspaxos"
+    );
+    assert_eq!(
+        refused("nodes = 3\nwitnesses = 3"),
+        "w.toml:3: field `cluster.witnesses`: 3 witnesses >= N = 3: no replica stores values; expected 0 to 2"
+    );
+    assert_eq!(
+        refused("witnesses = 1\nanti_entropy = true"),
+        "w.toml:2: field `cluster.witnesses`: witnesses are the last nodes and have no values to send to \
+             other replicas; expected anti_entropy = false with witnesses"
+    );
+    assert_eq!(
+        refused("protocol = \"members\"\nmembers = [\"n1\", \"n4\"]"),
+        "w.toml:3: field `cluster.members`: no node \"n4\"; expected n1, n2 or n3"
+    );
+    assert_eq!(
+        refused("protocol = \"members\"\nnew_members = []"),
+        "w.toml:3: field `cluster.new_members`: an empty list; expected at least one node"
+    );
+    assert_eq!(
+        refused("protocol = \"members\"\nr = 2\nchange = \"joint\""),
+        "w.toml:3: field `cluster.r`: has no effect with protocol members; expected protocol abd, \
+             abd-single-writer, lww, sloppy, siblings, crdt, voting, gifford, masking or caspaxos"
+    );
+    assert_eq!(
+        refused("quorum_system = \"grid:2x2\"\ncontact = \"random-quorum\""),
+        "w.toml:3: field `cluster.contact`: contact = \"random-quorum\" needs quorums of a fixed size; expected r and w \
+             instead of a system"
+    );
+    assert_eq!(
+        refused("witnesses = 1\nmissing_value = \"guess\""),
+        "w.toml:3: field `cluster.missing_value`: found \"guess\"; expected wait or return-older"
+    );
+    assert_eq!(
+        refused("protocol = \"primary\"\nmin_insync = 2"),
+        "w.toml:3: field `cluster.min_insync`: has no effect without in-sync replicas; expected \
+             acks = \"insync\""
+    );
+}
+
+#[test]
+fn histories_depend_only_on_the_workload_and_the_seed() {
+    for mut workload in workloads() {
+        // `digests.txt` has the whole histories.
+        workload.clients.ops = workload.clients.ops.min(full_or(u64::MAX, 1000));
+        let bytes = recorded(&workload, 1);
+        assert!(!bytes.is_empty());
+        assert!(bytes == recorded(&workload, 1), "{}: not deterministic", workload.name);
+        let matters = bytes != recorded(&workload, 2);
+        assert_eq!(matters, workload.script.is_none(), "{}: effect of the seed", workload.name);
+    }
+}
+
+#[test]
+fn a_resolved_workload_resolves_to_itself() {
+    let everything = "
         about = \"everything: \\\"quoted\\\"\"
         expect = \"violation\"
         [cluster]
@@ -338,12 +331,12 @@ mod slow {
         fault = \"full-disks\"
         targets = [\"all\"]
     ";
-        let mut all = workloads();
-        all.push(parse(Path::new("everything.toml"), everything));
-        for workload in all {
-            let path = PathBuf::from(format!("{}.toml", workload.name));
-            let text = workload.to_toml();
-            assert_eq!(parse(&path, &text), workload, "{text}");
-        }
+
+    let mut all = workloads();
+    all.push(parse(Path::new("everything.toml"), everything));
+    for workload in all {
+        let path = PathBuf::from(format!("{}.toml", workload.name));
+        let text = workload.to_toml();
+        assert_eq!(parse(&path, &text), workload, "{text}");
     }
 }

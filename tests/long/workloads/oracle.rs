@@ -35,32 +35,26 @@ fn named(cell: &str) -> Vec<&str> {
     names
 }
 
-mod slow {
-    use super::*;
-
-    #[test]
-    fn every_configuration_has_workloads_of_each_kind_or_a_reason() {
-        let table = table();
-        let found: Vec<&String> = table.iter().map(|(row, ..)| row).collect();
-        assert_eq!(found, rows().iter().collect::<Vec<_>>());
-        let all = workloads();
-        let mut listed = BTreeSet::new();
-        for (row, kept, broken) in &table {
-            for (cell, is_found) in [(kept, false), (broken, true)] {
-                for name in named(cell) {
-                    let workload = all.iter().find(|workload| workload.name == name);
-                    let workload =
-                        workload.unwrap_or_else(|| panic!("row {row}: no workload {name}"));
-                    // A resurrected write is linearizable, although it is an expected finding.
-                    let is_right =
-                        workload.expect.is_found() == is_found || name == "resurrected-write";
-                    assert!(is_right, "row {row}: {name} expects {}", workload.expect);
-                    listed.insert(name.to_owned());
-                }
+#[test]
+fn every_configuration_has_workloads_of_each_kind_or_a_reason() {
+    let table = table();
+    let found: Vec<&String> = table.iter().map(|(row, ..)| row).collect();
+    assert_eq!(found, rows().iter().collect::<Vec<_>>());
+    let all = workloads();
+    let mut listed = BTreeSet::new();
+    for (row, kept, broken) in &table {
+        for (cell, is_found) in [(kept, false), (broken, true)] {
+            for name in named(cell) {
+                let workload = all.iter().find(|workload| workload.name == name);
+                let workload = workload.unwrap_or_else(|| panic!("row {row}: no workload {name}"));
+                // A resurrected write is linearizable, although it is an expected finding.
+                let is_right =
+                    workload.expect.is_found() == is_found || name == "resurrected-write";
+                assert!(is_right, "row {row}: {name} expects {}", workload.expect);
+                listed.insert(name.to_owned());
             }
         }
-        let missing =
-            all.iter().map(|workload| &workload.name).filter(|name| !listed.contains(*name));
-        assert_eq!(missing.collect::<Vec<_>>(), Vec::<&String>::new(), "in no row");
     }
+    let missing = all.iter().map(|workload| &workload.name).filter(|name| !listed.contains(*name));
+    assert_eq!(missing.collect::<Vec<_>>(), Vec::<&String>::new(), "in no row");
 }

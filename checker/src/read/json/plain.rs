@@ -349,33 +349,29 @@ mod tests {
         }
     }
 
-    mod slow {
-        use super::*;
-
-        proptest! {
-            #![proptest_config(ProptestConfig {
-                cases: 20_000,
-                failure_persistence: None,
-                ..ProptestConfig::default()
-            })]
-            #[test]
-            fn the_fast_path_returns_the_same_events(text in text()) {
-                let plain = |text: &str| plain(1, text.as_bytes(), &mut Vec::new());
-                if let Some(plain) = plain(&text) {
-                    let event = line(1, text.as_bytes());
-                    prop_assert_eq!(event.ok(), Some(Event::from(plain)));
-                }
-                let alone = text.lines().next().and_then(plain);
-                let behind = format!("{text}{LINE}");
-                let whole = text.ends_with('\n');
-                let found = first(1, behind.as_bytes(), &mut Vec::new());
-                if let Some((event, length)) = found {
-                    prop_assert_eq!(Some(event), alone);
-                    prop_assert_eq!(behind.as_bytes()[length - 1], b'\n');
-                    prop_assert_eq!(behind[..length].matches('\n').count(), 1);
-                } else if whole {
-                    prop_assert_eq!(alone, None);
-                }
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            cases: 20_000,
+            failure_persistence: None,
+            ..ProptestConfig::default()
+        })]
+        #[test]
+        fn the_fast_path_returns_the_same_events(text in text()) {
+            let plain = |text: &str| plain(1, text.as_bytes(), &mut Vec::new());
+            if let Some(plain) = plain(&text) {
+                let event = line(1, text.as_bytes());
+                prop_assert_eq!(event.ok(), Some(Event::from(plain)));
+            }
+            let alone = text.lines().next().and_then(plain);
+            let behind = format!("{text}{LINE}");
+            let whole = text.ends_with('\n');
+            let found = first(1, behind.as_bytes(), &mut Vec::new());
+            if let Some((event, length)) = found {
+                prop_assert_eq!(Some(event), alone);
+                prop_assert_eq!(behind.as_bytes()[length - 1], b'\n');
+                prop_assert_eq!(behind[..length].matches('\n').count(), 1);
+            } else if whole {
+                prop_assert_eq!(alone, None);
             }
         }
     }

@@ -63,9 +63,7 @@ fn the_search_by_gaps_finds_an_order_if_and_only_if_there_is_one() {
     compare_with_every_order(2_000);
 }
 
-mod slow {
-    #[test]
-    fn the_search_by_gaps_agrees_on_many_histories() {
-        super::compare_with_every_order(100_000);
-    }
+#[test]
+fn the_search_by_gaps_agrees_on_many_histories() {
+    super::compare_with_every_order(100_000);
 }
