@@ -65,5 +65,5 @@ fn the_search_by_gaps_finds_an_order_if_and_only_if_there_is_one() {
 
 #[test]
 fn the_search_by_gaps_agrees_on_many_histories() {
-    super::compare_with_every_order(100_000);
+    compare_with_every_order(100_000);
 }
