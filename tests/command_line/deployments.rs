@@ -4,7 +4,7 @@ use quorate_databases::MODELLED_SYSTEMS;
 use serde_json::{Value, json};
 
 use super::{Shell, project};
-use crate::size::full_or;
+use crate::size::{all_or_each, full_or};
 
 /// The options for files of the real programs.
 fn from(files: &str) -> String {
@@ -353,14 +353,15 @@ fn text_and_json_agree_for_the_defaults() {
 #[test]
 fn text_and_json_agree_for_every_setting() {
     let shell = Shell::new();
-    for (system, (rf, n)) in MODELLED_SYSTEMS
+    let clusters = MODELLED_SYSTEMS
         .iter()
-        .flat_map(|system| [("1", 1), ("3", 3), ("4", 4), ("a=3,b=2", 5)].map(|rf| (system, rf)))
-    {
+        .flat_map(|system| [("1", 1), ("3", 3), ("4", 4), ("a=3,b=2", 5)].map(|rf| (system, rf)));
+    for (system, (rf, n)) in all_or_each(clusters, 5) {
         let values = system.settings.iter().flat_map(|setting| {
             setting.values(n).map(|value| format!("--set {}={value}", setting.option))
         });
-        let values = values.filter(|value| value.matches(' ').count() == 1).chain([String::new()]);
+        let values = values.filter(|value| value.matches(' ').count() == 1);
+        let values = all_or_each(values, 11).into_iter().chain([String::new()]);
         let valid = values.filter(|value| {
             text_and_json_agree(&shell, format!("{} --rf {rf} {value}", system.name).trim())
         });

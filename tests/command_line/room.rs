@@ -41,7 +41,8 @@ impl Cluster {
     fn denying(commands: &'static [&'static str], memory: &str) -> Self {
         let (shell, redis) = (Shell::new(), FakeRedis::start(1, commands));
         redis.set_memory(memory);
-        let clients = "[clients]\nmix = { read = 1, write = 1 }\ntimeout = \"20s\"\n";
+        let clients =
+            "[clients]\nmix = { read = 1, write = 1 }\ntimeout = \"20s\"\nsettle = \"100ms\"\n";
         let system = format!("url = \"redis://{}\"\nread = \"any\"", redis.address(0));
         let commands = "pause = \"true\"\nresume = \"true\"";
         shell.write("w.toml", format!("{clients}[system]\n{system}\n{commands}\n"));

@@ -282,7 +282,7 @@ fn no_command_after_did_you_mean_is_refused() {
         }
     }
     assert!(tips.len() > 5, "{tips:?}");
-    for tip in all_or_each(tips, 23) {
+    for tip in all_or_each(tips, 47) {
         let after = pasted(&shell, &tip);
         assert!(matches!(after.code, Some(0..=2)), "{tip}: {}", after.err);
     }

@@ -88,7 +88,9 @@ fn no_database_shape_or_command_ends_in_an_internal_error() {
     let shapes = full_or(SHAPES.len(), 1);
     let mut failures = Vec::new();
     let mut shrunk = 0;
-    for (first, system) in all_or_each(MODELLED_SYSTEMS.iter().enumerate(), 5) {
+    // The first is Cassandra, whose answers take longest.
+    let systems = MODELLED_SYSTEMS.iter().enumerate().skip(full_or(0, 1));
+    for (first, system) in all_or_each(systems, 3) {
         for (shape, replicas) in SHAPES.iter().cycle().skip(first).take(shapes) {
             let mut cluster = format!("{} {shape}", system.name);
             for setting in system.settings.sample(&mut rng, 2) {

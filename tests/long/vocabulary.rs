@@ -114,7 +114,7 @@ fn cases() -> Vec<Case> {
     let mut cases: BTreeMap<String, Case> = BTreeMap::new();
     for system in MODELLED_SYSTEMS {
         let mut possible = 0;
-        for choice in combinations(system, &replicas) {
+        for choice in all_or_each(combinations(system, &replicas), 13) {
             let cluster = match choice.translate() {
                 Ok(translation) => translation.cluster,
                 Err(reason) => {
@@ -135,7 +135,7 @@ fn cases() -> Vec<Case> {
 
 /// Runs `fault` for every configuration, on all cores.
 fn faults(fault: impl Fn(&Case) -> Vec<String> + Sync) -> Vec<String> {
-    let (cases, next) = (all_or_each(cases(), 23), AtomicUsize::new(0));
+    let (cases, next) = (all_or_each(cases(), 31), AtomicUsize::new(0));
     let work = || {
         let mut found = Vec::new();
         while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {

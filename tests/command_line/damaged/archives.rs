@@ -127,7 +127,7 @@ fn each_file_of_an_archive_can_be_damaged() {
 #[test]
 fn every_file_of_an_archive_survives_every_damage_in_many_places() {
     let intact = archive();
-    all_or_each(intact.below("nights/"), 11).into_par_iter().for_each(|file| {
+    all_or_each(intact.below("nights/"), 31).into_par_iter().for_each(|file| {
         for damage in Damage::ALL {
             let has_place = [Damage::Truncated, Damage::LinesLost, Damage::Nuls].contains(&damage);
             for seed in 1..=if has_place { full_or(8, 1) } else { 1 } {
