@@ -6,7 +6,7 @@ mod every_order;
 
 use std::collections::BTreeMap;
 
-use common::{Shape, at_least, history, rng, scaled, shown};
+use common::{Shape, history, rng, scaled, shown};
 use every_order::{Act, Seen, in_some_order, oracle, seen};
 use quorate_checker::{
     Budget, Datum, Event, EventKind, History, RegisterOptions, Staleness, staleness,
@@ -144,7 +144,7 @@ fn lagging(seed: u64) -> Vec<Event> {
 /// an exact bound.
 fn compare_atomicity(count: u64, make: fn(u64) -> Vec<Event>) -> ([u64; 6], [u64; 6]) {
     let (mut found, mut exact) = ([0; 6], [0; 6]);
-    for seed in 0..at_least(count) {
+    for seed in 0..scaled(count).max(count) {
         let events = make(seed);
         let Some(measured) = measure(&events) else { continue };
         let k = least_k(&seen(&events, &RegisterOptions::default()));

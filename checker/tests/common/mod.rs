@@ -36,18 +36,13 @@ enum F {
 /// What the register held when the operation took effect.
 type Applied = i64;
 
-/// `count` histories times `QUORATE_HISTORIES`, which is a hundredth by default.
+/// `count` histories times `QUORATE_HISTORIES`, which is a hundredth by default. A test that needs all
+/// of them to meet every kind of case writes `scaled(count).max(count)`.
 pub(crate) fn scaled(count: u64) -> u64 {
     let factor = std::env::var("QUORATE_HISTORIES")
         .map_or(0.01, |text| text.parse::<f64>().expect("QUORATE_HISTORIES is a number"));
     assert!(factor > 0.0, "QUORATE_HISTORIES is positive");
     (count as f64 * factor).ceil() as u64
-}
-
-/// Like [`scaled`], for a test that needs `count` histories to meet every kind of case.
-#[allow(dead_code, reason = "not every suite has such a test")]
-pub(crate) fn at_least(count: u64) -> u64 {
-    scaled(count).max(count)
 }
 
 pub(crate) fn rng(seed: u64) -> ChaCha8Rng {

@@ -9,7 +9,7 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
-use super::common::{at_least, rng, shown};
+use super::common::{rng, scaled, shown};
 use super::every_order::seen;
 use super::is_violation;
 use super::own_order::Views;
@@ -146,7 +146,7 @@ fn the_explanation_uses_the_shortest_cycle() {
 
 #[test]
 fn random_histories_agree_with_the_definitions() {
-    let count = at_least(100_000);
+    let count = scaled(100_000).max(100_000);
     let mut times: BTreeMap<(Consistency, bool), u64> = BTreeMap::new();
     let mut apart: BTreeMap<(Consistency, Consistency), u64> = BTreeMap::new();
     for seed in 0..count {

@@ -14,7 +14,7 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
-use crate::common::{at_least, rng, shown};
+use crate::common::{rng, scaled, shown};
 use crate::objects::{self, Object};
 use crate::oracle::oracle;
 use crate::proofs::{recorded, verdict};
@@ -58,7 +58,7 @@ fn compare<M: Model>(model: fn() -> M, made_as: Object, judged_as: Object) {
 #[track_caller]
 fn compare_all<M: Model>(model: fn() -> M, judged_as: Object, made: impl Fn(u64) -> Vec<Event>) {
     let mut verdicts = Verdicts::default();
-    for seed in 0..at_least(100_000) {
+    for seed in 0..scaled(100_000).max(100_000) {
         let events = made(seed);
         let found = verdict(&model(), &events, seed);
         let expected = oracle(judged_as, &events);
@@ -151,7 +151,7 @@ fn unordered_queues_of_distinct_values_agree_with_the_oracle() {
 
 /// Histories of distinct values that are too large to try every order: decisions without a search against the search.
 fn compare_with_search<M: Model>(model: fn() -> M, object: quorate_checker::Object) {
-    let count = at_least(500);
+    let count = scaled(500).max(500);
     let (mut invalid, mut searched) = (0, 0);
     // With seed 1321, the breadth-first search needs the dead ends of the depth-first one to be right.
     for seed in 1000..1000 + count {
@@ -277,7 +277,7 @@ fn append_lists_agree_with_the_oracle() {
 fn compare_versions(is_counted: bool, made_as: Object, judged_as: Object) {
     let model = versions(is_counted);
     compare(if is_counted { || versions(true) } else { || versions(false) }, made_as, judged_as);
-    let count = at_least(10_000);
+    let count = scaled(10_000).max(10_000);
     let mut verdicts = [0; 2];
     for seed in 0..count {
         let recorded = recorded(&model, &history(seed, made_as));

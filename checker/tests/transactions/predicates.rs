@@ -5,7 +5,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::common::{at_least, rng};
+use super::common::{rng, scaled};
 use super::is_proved;
 use super::verdicts::Verdicts;
 
@@ -147,7 +147,7 @@ fn predicate_reads_agree_with_the_definitions() {
         Isolation::ReadCommitted,
     ];
     let (mut verdicts, mut phantoms) = (Verdicts::default(), 0);
-    for seed in 0..at_least(110_000) {
+    for seed in 0..scaled(110_000).max(110_000) {
         let (initial, txns) = random(&mut rng(seed));
         let text = jsonl(initial, &txns);
         let events = Reader::new(text.as_bytes(), None).expect("it is JSON");
@@ -171,6 +171,6 @@ fn predicate_reads_agree_with_the_definitions() {
             }
         }
     }
-    assert!(verdicts.are_mixed(defined.len()) >= at_least(100_000));
+    assert!(verdicts.are_mixed(defined.len()) >= scaled(100_000).max(100_000));
     assert!(phantoms > 1000, "only {phantoms}");
 }
