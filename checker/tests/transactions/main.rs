@@ -10,6 +10,7 @@ mod half_applied;
 mod hints;
 mod large;
 mod made;
+mod objects;
 mod oracle;
 mod predicates;
 mod store;
