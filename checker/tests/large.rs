@@ -1,9 +1,9 @@
 //! Large histories, linearizable by construction or with one planted stale read. Every proof is verified.
 
 #[path = "common/large.rs"]
-mod large;
+mod generator;
 
-use large::Large;
+use generator::Large;
 use quorate_checker::verify::verify;
 use quorate_checker::{
     Anomaly, Budget, Engine, Event, EventKind, FailedCas, History, Proof, RegisterOptions, Verdict,
@@ -12,7 +12,7 @@ use quorate_checker::{
 
 fn events(shape: Large, seed: u64) -> Vec<Event> {
     let mut events = Vec::new();
-    large::make(shape, seed, |event| events.push(event));
+    generator::make(shape, seed, |event| events.push(event));
     events
 }
 

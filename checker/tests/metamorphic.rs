@@ -1,8 +1,6 @@
 //! Metamorphic tests: transformations that must not change a verdict, and damage that must.
 
-mod common;
-
-use common::{Shape, history, shown};
+use crate::common::{Shape, history, shown};
 use quorate_checker::{
     Budget, Consistency, Datum, Event, EventKind, History, ModelResult, Process, Proof, Reader,
     RegisterOptions, Verdict, check, hierarchy, write_edn, write_jsonl,
@@ -39,7 +37,7 @@ fn verdict(events: &[Event]) -> (Verdict, Vec<(String, bool)>) {
 
 fn each_history(mut each: impl FnMut(u64, Vec<Event>)) {
     for shape in SHAPES {
-        for seed in 0..common::scaled(1_000) {
+        for seed in 0..crate::common::scaled(1_000) {
             each(seed, history(seed, shape));
         }
     }
@@ -174,5 +172,5 @@ fn a_final_read_must_return_the_last_value() {
         assert_eq!(verdict(&read_at_the_end(&events, holds)).0, Verdict::Valid, "{}", what());
         valid += 1;
     });
-    assert!(valid > common::scaled(500), "only {valid} valid histories");
+    assert!(valid > crate::common::scaled(500), "only {valid} valid histories");
 }

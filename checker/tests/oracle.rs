@@ -1,12 +1,8 @@
 //! Every engine for registers against a brute-force oracle on a million small histories. Every proof is verified, and a
 //! forged one rejected.
 
-mod common;
-#[path = "common/oracle.rs"]
-mod every_order;
-
-use common::{Shape, history, scaled, shown};
-use every_order::oracle;
+use crate::common::{Shape, history, scaled, shown};
+use crate::every_order::oracle;
 use quorate_checker::verify::verify;
 use quorate_checker::{
     Budget, Cited, Engine, FailedCas, Function, History, KeyHistory, NilRead, Op, Outcome, Proof,

@@ -1,13 +1,9 @@
 //! Staleness metrics against brute force over all values and orders.
 
-mod common;
-#[path = "common/oracle.rs"]
-mod every_order;
-
 use std::collections::BTreeMap;
 
-use common::{Shape, history, rng, scaled, shown};
-use every_order::{Act, Seen, in_some_order, oracle, seen};
+use crate::common::{Shape, history, rng, scaled, shown};
+use crate::every_order::{Act, Seen, in_some_order, oracle, seen};
 use quorate_checker::{
     Budget, Datum, Event, EventKind, History, RegisterOptions, Staleness, staleness,
 };

@@ -1,8 +1,6 @@
 //! Streaming: after every completion, the verdict is that of the history so far.
 
-mod common;
-
-use common::{Shape, history, rng, scaled, shown};
+use crate::common::{Shape, history, rng, scaled, shown};
 use quorate_checker::{
     Budget, Builder, Datum, Entry, Event, EventKind, FailedCas, History, NilRead, Process,
     ReadError, Reader, RegisterEvent, RegisterOptions, Stream, StreamKey, StreamRegisters,

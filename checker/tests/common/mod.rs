@@ -36,8 +36,8 @@ enum F {
 /// What the register held when the operation took effect.
 type Applied = i64;
 
-/// `count` histories times `QUORATE_HISTORIES`, which is a hundredth by default. A test that needs all
-/// of them to meet every kind of case writes `scaled(count).max(count)`.
+/// `count` histories times `QUORATE_HISTORIES`, which is a hundredth by default. A test that needs more
+/// of them to meet every kind of case writes `scaled(count).max(least)`.
 pub(crate) fn scaled(count: u64) -> u64 {
     let factor = std::env::var("QUORATE_HISTORIES")
         .map_or(0.01, |text| text.parse::<f64>().expect("QUORATE_HISTORIES is a number"));

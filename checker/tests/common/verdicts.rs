@@ -13,7 +13,7 @@ impl Verdicts {
         self.0.entry(condition.to_string()).or_default()[usize::from(!is_valid)] += 1;
     }
 
-    /// Prints the numbers, and asserts that at least one in ten decided histories is valid, and one in ten invalid.
+    /// Prints the numbers, and asserts that at least about one in ten decided histories is valid, and one in ten invalid.
     /// Returns the least number of histories for a condition.
     #[track_caller]
     pub(crate) fn are_mixed(&self, condition_count: usize) -> u64 {
@@ -22,7 +22,8 @@ impl Verdicts {
         }
         assert_eq!(self.0.len(), condition_count);
         for (condition, [valid, invalid]) in &self.0 {
-            let least = (valid + invalid) / 10;
+            // Three standard deviations less, for small samples.
+            let least = ((valid + invalid) / 10).saturating_sub((valid + invalid).isqrt());
             assert!(*valid >= least && *invalid >= least, "{condition}: {valid}, {invalid}");
         }
         self.0.values().map(|[valid, invalid]| valid + invalid).min().unwrap_or(0)

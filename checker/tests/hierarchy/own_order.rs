@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::every_order::{Act, Seen};
+use crate::every_order::{Act, Seen};
 
 #[derive(Debug, Clone, Copy)]
 struct Op {

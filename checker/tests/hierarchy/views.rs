@@ -9,10 +9,10 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
-use super::common::{rng, scaled, shown};
-use super::every_order::seen;
 use super::is_violation;
 use super::own_order::Views;
+use crate::common::{rng, scaled, shown};
+use crate::every_order::seen;
 
 /// Both events of a write of `value` or of a read that returns it; 0 is the initial value.
 fn operation(process: u32, is_write: bool, value: i64, outcome: EventKind) -> [Event; 2] {

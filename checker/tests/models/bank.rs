@@ -8,9 +8,9 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
+use super::random::event;
 use crate::common::{rng, scaled, shown};
 use crate::forged::forged;
-use crate::random::event;
 use crate::verdicts::Verdicts;
 
 const CLIENTS: usize = 3;

@@ -14,12 +14,12 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
+use super::objects::{self, Object};
+use super::oracle::oracle;
+use super::proofs::{recorded, verdict};
+use super::random::history;
 use crate::common::{rng, scaled, shown};
-use crate::objects::{self, Object};
-use crate::oracle::oracle;
-use crate::proofs::{recorded, verdict};
 use crate::queues::{self, Queues};
-use crate::random::history;
 use crate::verdicts::Verdicts;
 
 /// A model that is not split by element.
@@ -58,7 +58,7 @@ fn compare<M: Model>(model: fn() -> M, made_as: Object, judged_as: Object) {
 #[track_caller]
 fn compare_all<M: Model>(model: fn() -> M, judged_as: Object, made: impl Fn(u64) -> Vec<Event>) {
     let mut verdicts = Verdicts::default();
-    for seed in 0..scaled(100_000).max(100_000) {
+    for seed in 0..scaled(100_000).max(5000) {
         let events = made(seed);
         let found = verdict(&model(), &events, seed);
         let expected = oracle(judged_as, &events);

@@ -11,9 +11,9 @@ use quorate_checker::{
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
+use super::compare;
+use super::random::event;
 use crate::common::{rng, scaled, shown};
-use crate::compare;
-use crate::random::event;
 use crate::verdicts::Verdicts;
 
 const ACCOUNTS: usize = 3;

@@ -4,11 +4,11 @@ use quorate_checker::model::Etcd;
 use quorate_checker::{Datum, Event, EventKind, Verdict};
 use rand::RngExt;
 
+use super::objects::{After, Object, State, int, list};
+use super::oracle::oracle;
+use super::proofs::{recorded, verdict};
+use super::random::history;
 use crate::common::{scaled, shown};
-use crate::objects::{After, Object, State, int, list};
-use crate::oracle::oracle;
-use crate::proofs::{recorded, verdict};
-use crate::random::history;
 use crate::verdicts::Verdicts;
 
 const KEYS: [&str; 2] = ["a", "b"];

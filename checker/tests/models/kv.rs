@@ -167,7 +167,7 @@ fn small_histories_agree_with_the_oracle() {
             }
             let reader = Reader::new(text.as_bytes(), None).expect("it is a history");
             let events: Vec<Event> = reader.collect::<Result<_, _>>().expect("it is well-formed");
-            assert_eq!(crate::proofs::verdict(&Kv, &events, seed / 40), expected, "{text}");
+            assert_eq!(super::proofs::verdict(&Kv, &events, seed / 40), expected, "{text}");
         }
         println!("{name}: {searched} of {count} needed a search");
         assert!(searched <= if values.is_empty() { 0 } else { count / 3 }, "{name}: {searched}");

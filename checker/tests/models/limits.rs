@@ -9,9 +9,9 @@ use quorate_checker::{
     Object as Model, ReadError, Verdict,
 };
 
+use super::objects::{self, Object};
+use super::random::{event, simulate};
 use crate::common::rng;
-use crate::objects::{self, Object};
-use crate::random::{event, simulate};
 
 /// How long a check may take besides its search steps. A few milliseconds are usual; without limits, most of these
 /// histories would take minutes.

@@ -7,8 +7,8 @@ use quorate_checker::{
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
+use super::random::event;
 use crate::common::{rng, scaled, shown};
-use crate::random::event;
 
 const CLIENTS: usize = 3;
 

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use quorate_checker::{Datum, Event, EventKind, Process};
 
-use crate::objects::{NIL, Object, State};
+use super::objects::{NIL, Object, State};
 
 struct Seen<'e> {
     f: &'e str,

@@ -12,10 +12,10 @@ use rand::RngExt as _;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::objects::{NIL, Object, QUEUE, SET, State, UNORDERED_QUEUE, int};
+use super::oracle::oracle;
+use super::random::{history, simulate};
 use crate::common::{rng, scaled, shown};
-use crate::objects::{NIL, Object, QUEUE, SET, State, UNORDERED_QUEUE, int};
-use crate::oracle::oracle;
-use crate::random::{history, simulate};
 
 const REGISTER: Object = Object {
     initial: &[],

@@ -3,8 +3,8 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 
+use super::objects::{NIL, Object};
 use crate::common::rng;
-use crate::objects::{NIL, Object};
 
 enum Applied {
     NotYet,

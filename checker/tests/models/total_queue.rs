@@ -9,8 +9,8 @@ use quorate_checker::{
 };
 use rand::RngExt;
 
+use super::random;
 use crate::common::{rng, scaled, shown};
-use crate::random;
 
 const CLIENTS: usize = 3;
 const VALUES: i64 = 4;

@@ -6,7 +6,7 @@ use quorate_checker::{Gap, HistoryOptions, Object, ReadOptions, Verdict};
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
-use crate::{Answer, check, check_with, entries};
+use super::{Answer, check, check_with, entries};
 
 /// What clients return for an attempt that succeeded, and for one that failed.
 const RESULTS: [[&str; 2]; 4] =

@@ -6,7 +6,7 @@ use quorate_checker::{Gap, ReadOptions, Verdict};
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
-use crate::{Answer, check, check_as_stream, entries, merged};
+use super::{Answer, check, check_as_stream, entries, merged};
 
 const VALID: Answer = (Verdict::Valid, None);
 const INVALID: Answer = (Verdict::Invalid, None);

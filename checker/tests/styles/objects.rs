@@ -6,7 +6,7 @@ use quorate_checker::{HistoryOptions, LoadedHistory, Object, ReadOptions, Verdic
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
-use crate::{Answer, check_with, entries};
+use super::{Answer, check_with, entries};
 
 const OK: &str = r#""status":"ok""#;
 const VALID: Answer = (Verdict::Valid, None);

@@ -8,7 +8,7 @@ use quorate_checker::{
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
-use crate::{answer, entries};
+use super::{answer, entries};
 
 /// A client, whether it writes, and the value.
 type Op = (u32, bool, usize);

@@ -4,7 +4,7 @@ use quorate_checker::{ReadOptions, Verdict};
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
-use crate::{check, entries, reader};
+use super::{check, entries, reader};
 
 type Row = [String; 7];
 

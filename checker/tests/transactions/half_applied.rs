@@ -4,9 +4,9 @@ use quorate_checker::{Datum, Event, EventKind, Finding};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
+use super::made::{Asked, KEYS, Kind, Shape, State, event, execute};
+use super::{check, recorded, shown, verified};
 use crate::common::rng;
-use crate::made::{Asked, KEYS, Kind, Shape, State, event, execute};
-use crate::{check, recorded, shown, verified};
 
 /// The value that the store drops.
 const DROPPED: i64 = 777;

@@ -4,10 +4,10 @@ use quorate_checker::{
     Budget, Datum, Event, EventKind, Isolation, LoadedHistory, Process, Verdict,
 };
 
+use super::made::Kind;
+use super::object;
+use super::store::{Store, history};
 use crate::common::rng;
-use crate::made::Kind;
-use crate::object;
-use crate::store::{Store, history};
 
 /// Asserts the verdicts on some isolation levels, and verifies their proofs.
 #[track_caller]

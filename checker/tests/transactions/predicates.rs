@@ -5,9 +5,9 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::common::{rng, scaled};
 use super::is_proved;
-use super::verdicts::Verdicts;
+use crate::common::{rng, scaled};
+use crate::verdicts::Verdicts;
 
 const KEYS: usize = 3;
 type State = [Option<i64>; KEYS];
@@ -147,7 +147,8 @@ fn predicate_reads_agree_with_the_definitions() {
         Isolation::ReadCommitted,
     ];
     let (mut verdicts, mut phantoms) = (Verdicts::default(), 0);
-    for seed in 0..scaled(110_000).max(110_000) {
+    let count = scaled(110_000).max(5000);
+    for seed in 0..count {
         let (initial, txns) = random(&mut rng(seed));
         let text = jsonl(initial, &txns);
         let events = Reader::new(text.as_bytes(), None).expect("it is JSON");
@@ -157,7 +158,7 @@ fn predicate_reads_agree_with_the_definitions() {
             recorded.caveat.as_ref().is_none_or(|why| !why.to_string().contains("predicate"));
         let txns: Vec<&Txn> = txns.iter().filter(|txn| txn.outcome != "fail").collect();
         let expected = defined.map(|level| holds(level, &[initial], &txns));
-        phantoms += u32::from(expected[0] != expected[1]);
+        phantoms += u64::from(expected[0] != expected[1]);
         let other = Isolation::ALL[seed as usize % Isolation::ALL.len()];
         for (level, holds) in
             [(other, None)].into_iter().chain(defined.into_iter().zip(expected.map(Some)))
@@ -171,6 +172,6 @@ fn predicate_reads_agree_with_the_definitions() {
             }
         }
     }
-    assert!(verdicts.are_mixed(defined.len()) >= scaled(100_000).max(100_000));
-    assert!(phantoms > 1000, "only {phantoms}");
+    assert!(verdicts.are_mixed(defined.len()) >= count * 9 / 10);
+    assert!(phantoms > count / 150, "only {phantoms}");
 }

@@ -6,7 +6,7 @@ use quorate_checker::{
     Budget, Decision, Finding, HistoryOptions, Isolation, KeyOrder, LoadedHistory, Reader,
 };
 
-use crate::{check, verified};
+use super::{check, verified};
 
 /// Parses a history, given as process, type and operations in EDN.
 fn recorded(lines: &[(u32, &str, &str)]) -> LoadedHistory {

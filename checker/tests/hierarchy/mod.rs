@@ -1,25 +1,19 @@
 //! Every consistency model against a brute-force implementation of its definition.
 
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../common/oracle.rs"]
-mod every_order;
 mod own_order;
-#[path = "../common/verdicts.rs"]
-mod verdicts;
 mod views;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::{Shape, history, rng, scaled, shown};
-use every_order::{Act, Seen, in_some_order, seen};
+use crate::common::{Shape, history, rng, scaled, shown};
+use crate::every_order::{Act, Seen, in_some_order, seen};
+use crate::verdicts::Verdicts;
 use own_order::Views;
 use quorate_checker::{
     Budget, Builder, Consistency, Datum, Event, EventKind, History, ModelResult, Process, Reader,
     RegisterOptions, Verdict, Violation, hierarchy,
 };
 use rand::RngExt;
-use verdicts::Verdicts;
 
 fn precedes(a: &Seen, b: &Seen) -> bool {
     a.ret.is_some_and(|ret| ret < b.call)
@@ -231,7 +225,7 @@ fn compare(count: u64, made: impl Fn(u64) -> Vec<Event>) -> Verdicts {
         let rules = RegisterOptions::default();
         let ops = seen(&events, &rules);
         let Some(key) = recorded.keys.first() else { continue };
-        let linearizable = every_order::oracle(&events, &rules);
+        let linearizable = crate::every_order::oracle(&events, &rules);
         for (consistency, standing) in
             hierarchy(key, &recorded.values, &rules, None, Verdict::Unknown, Budget::GENEROUS)
         {

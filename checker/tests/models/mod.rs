@@ -1,17 +1,6 @@
 //! The search for arbitrary models (a custom one, locks and collections) against a brute-force oracle; every proof is
 //! verified.
 
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../common/forged.rs"]
-mod forged;
-#[path = "../common/kv.rs"]
-mod lab;
-#[path = "../common/queues.rs"]
-mod queues;
-#[path = "../common/verdicts.rs"]
-mod verdicts;
-
 mod bank;
 mod collections;
 mod crowds;
@@ -30,12 +19,12 @@ mod stories;
 mod total_queue;
 mod workloads;
 
-use common::{Shape, history, rng, scaled, shown};
+use crate::common::{Shape, history, rng, scaled, shown};
+use crate::verdicts::Verdicts;
 use proofs::{explicable, recorded, verdict};
 use quorate_checker::model::{Model, Mutex, Operation};
 use quorate_checker::{Datum, Event, EventKind, Outcome, Process, ReadError, Verdict};
 use rand::RngExt;
-use verdicts::Verdicts;
 
 /// A register as a user of the library would implement it.
 struct OwnRegister;

@@ -1,11 +1,6 @@
 //! Transactions: verdicts and isolation levels against brute force over all orders and snapshots; every proof is
 //! verified.
 
-#[path = "../common/mod.rs"]
-#[expect(dead_code, reason = "most of it is for registers")]
-mod common;
-#[path = "../common/forged.rs"]
-mod forged;
 mod half_applied;
 mod hints;
 mod large;
@@ -15,20 +10,18 @@ mod oracle;
 mod predicates;
 mod store;
 mod stories;
-#[path = "../common/verdicts.rs"]
-mod verdicts;
 mod versions;
 
 use std::collections::BTreeMap;
 
-use common::{rng, scaled};
-use forged::forged;
+use crate::common::{rng, scaled};
+use crate::forged::forged;
+use crate::verdicts::Verdicts;
 use made::{Kind, Shape};
 use quorate_checker::{
     Anomaly, Budget, CycleKind, Event, Finding, HistoryOptions, Isolation, KeyOrder, KeyResult,
     LoadedHistory, Object, Scope, Verdict,
 };
-use verdicts::Verdicts;
 
 fn recorded(events: &[Event]) -> LoadedHistory {
     let events = events.iter().cloned().map(Ok);
@@ -50,7 +43,7 @@ fn verified(recorded: &LoadedHistory, result: &KeyResult) -> Verdict {
 }
 
 fn shown(events: &[Event]) -> String {
-    common::shown(events)
+    crate::common::shown(events)
 }
 
 /// Levels defined by orders of transactions and snapshots.
