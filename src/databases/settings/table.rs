@@ -244,8 +244,9 @@ const OPTIONS: &[&str] = &["read", "write", "pr", "pw", "min-insync"];
 
 /// Compares names, ignoring case, quotes, and the difference between `-` and `_`.
 pub fn same(one: &str, other: &str) -> bool {
-    let letters = |text: &str| text.trim_matches('\'').to_ascii_lowercase().replace('_', "-");
-    letters(one) == letters(other)
+    let plain = |letter: u8| if letter == b'_' { b'-' } else { letter.to_ascii_lowercase() };
+    let [one, other] = [one, other].map(|text| text.trim_matches('\'').bytes().map(plain));
+    one.eq(other)
 }
 
 impl fmt::Display for Value {
