@@ -1,4 +1,4 @@
-//! Runs every example in the help of every command in a shell.
+//! Runs the examples of the help that need more than Quorate. `tests/transcripts/help` has the others.
 //!
 //! Long-running examples are interrupted and must then exit cleanly. Examples that need something this machine may lack
 //! may fail, but must say what is missing.
@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use super::{Shell, project};
+use crate::needs::needs_more;
 
 /// An example that runs longer than this is interrupted.
 const MAX_WAIT: Duration = Duration::from_secs(4);
@@ -28,9 +29,6 @@ const NEEDS: [&str; 9] = [
     "--listen",
     "serve",
 ];
-
-const RUN: &str = "store/20261123T201500-atomic-n3-r2-w2-42";
-const STALE: &str = "store/20261123T201500-stale-read-7";
 
 /// The commands that `quorate --help` lists.
 pub(crate) fn commands(shell: &Shell) -> Vec<String> {
@@ -67,47 +65,10 @@ fn prepared() -> Shell {
     let copy = |from: &str, to: &str| {
         fs::copy(project(from), shell.path(to)).expect("it is there");
     };
-    copy("workloads/first-steps/lost-write-clock-skew.toml", "workload.toml");
     copy("workloads/first-steps/majority-abd.toml", "three.toml");
     copy("examples/own-store/store.toml", "my-store.toml");
-    copy("histories/register/linearizable/abd-majority.jsonl", "history.jsonl");
-    copy("histories/register/linearizable/abd-majority.jsonl", "huge.jsonl");
-    shell.write(
-        "etcd_000.log",
-        "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.util - 0\t:ok\t:write\t1\n\
-         INFO  jepsen.util - 1\t:invoke\t:cas\t[2 3]\nINFO  jepsen.util - 1\t:fail\t:cas\t[2 3]\n",
-    );
-    shell.write("rtt.csv", "rtt_ms,west,east\nwest,0.5,8\neast,8,0.5\n");
-    shell.write("network.csv", "from,to,rtt_ms\nhere,here,0.5\n");
-    let quorate = |arguments: &str| shell.quorate(arguments);
-    quorate("convert history.jsonl history.edn").ends(0);
-    fs::rename(shell.path("history.edn"), shell.path("given.edn")).expect("it is renamed");
-    quorate("check history.jsonl --certificate proof.json").ends(0);
-    for (workload, seed, name) in [("majority-abd", 42, RUN), ("stale-read", 7, STALE)] {
-        quorate(&format!(
-            "run workloads/first-steps/{workload}.toml --seed {seed} --ops 300 --store new --quiet"
-        ));
-        let made = fs::read_dir(shell.path("new")).expect("it has run").next();
-        fs::create_dir_all(shell.path("store")).expect("it is writable");
-        let made = made.expect("it has run").expect("it is readable").path();
-        fs::rename(made, shell.path(name)).expect("it is renamed");
-    }
-    for number in 1..=3 {
-        let common = "torture --runs 9 --ops 60 --seed 1 --quiet";
-        quorate(&format!("{common} --shard {number}/3 --store shard-{number}")).ends(0);
-    }
-    shell.write("mutant.toml", "[cluster]\nmutant = \"no-write-back\"");
-    quorate("torture mutant.toml --runs 2 --seed 1 --store found --quiet").ends(1);
-    fs::rename(shell.path("found/findings"), shell.path("findings")).expect("it is renamed");
-    let mut findings = fs::read_dir(shell.path("findings")).expect("it is there").flatten();
-    let finding = findings.find(|entry| entry.path().extension().is_some_and(|end| end == "toml"));
-    let finding = fs::read(finding.expect("the mutant was caught").path()).expect("it is readable");
-    for name in ["f.toml", "findings/store.node-failure.after-crash.toml"] {
-        shell.write(name, &finding);
-    }
-    shell.write("known.toml", "[[known]]\nid = 'other.stale-read'\nreason = 'not fixed yet'\n");
+    shell.quorate("run --ops 300 --seed 1").ends(0);
     fs::create_dir_all(shell.path("nightly")).expect("it is writable");
-    fs::create_dir_all(shell.path(".local/share/bash-completion/completions")).expect("room");
     let program = |name: &str, text: &str| {
         shell.write(name, text);
         let path = shell.path(name);
@@ -115,7 +76,6 @@ fn prepared() -> Shell {
     };
     fs::create_dir(shell.path("bin")).expect("it is writable");
     program("bin/quorate", &format!("#!/bin/sh\nexec {} \"$@\"\n", env!("CARGO_BIN_EXE_quorate")));
-    program("bin/git", "#!/bin/sh\necho 0123456789abcdef0123456789abcdef01234567\n");
     program("bin/ssh", "#!/bin/sh\necho 'the hosts of the examples do not exist' >&2\nexit 255\n");
     shell
 }
@@ -185,7 +145,7 @@ mod slow {
     use super::*;
 
     #[test]
-    fn every_example_of_every_command_runs() {
+    fn every_example_that_needs_a_server_runs_or_says_what_is_missing() {
         let shell = prepared();
         let mut names = commands(&shell);
         names.push("node".to_owned());
@@ -194,17 +154,7 @@ mod slow {
             let help = shell.quorate(&format!("{name} --help")).ends(0).out;
             let examples = examples(&help);
             assert!(!examples.is_empty(), "{name} has no examples");
-            // The last example of `run` only records, so its run has no verdict to report.
-            if name == "report" {
-                shell.quorate("run --ops 1000 --seed 1").ends(0);
-            }
-            for example in examples {
-                // `convert` must not find its output file, and other commands need it as input.
-                let given = fs::copy(shell.path("given.edn"), shell.path("history.edn"));
-                given.expect("it was made before");
-                if name == "convert" {
-                    fs::remove_file(shell.path("history.edn")).expect("it is there");
-                }
+            for example in examples.into_iter().filter(|example| needs_more(example)) {
                 let (code, errors) = run(&shell, &on_loopback(&example));
                 let may_fail = NEEDS.iter().any(|needed| example.contains(needed));
                 let is_explained = errors.lines().any(|line| line.starts_with("quorate: "));
@@ -219,6 +169,6 @@ mod slow {
             }
         }
         assert!(failures.is_empty(), "{}", failures.concat());
-        assert!(count > 50, "only {count} examples");
+        assert!(count > 30, "only {count} examples");
     }
 }

@@ -27,7 +27,6 @@ mod data_centres;
 mod deployments;
 mod durability;
 #[cfg(unix)]
-#[cfg(unix)]
 mod examples;
 mod explain;
 #[cfg(unix)]
@@ -51,6 +50,9 @@ mod limits;
 mod memory;
 #[cfg(not(any(feature = "object-storage", feature = "parquet", feature = "tls")))]
 mod missing_features;
+#[cfg(unix)]
+#[path = "../common/needs.rs"]
+mod needs;
 #[cfg(unix)]
 mod newcomers;
 #[cfg(unix)]
@@ -120,8 +122,6 @@ mod vouching;
 mod widths;
 mod workloads;
 mod worse_nights;
-
-// Links the drivers.
 
 use shell::{Called, Shell, project};
 

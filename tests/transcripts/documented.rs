@@ -7,16 +7,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-/// A command that matches this needs a server, root or another toolchain, or describes this machine. `.ci/nightly manual` and
-/// `tests/command_line/examples.rs` run those.
-static NEEDS_MORE: LazyLock<Regex> = LazyLock::new(|| {
-    let patterns = [
-        "--(system|connect|compose|kubernetes|maelstrom|world) ",
-        "^quorate (serve|systems|doctor|certificates|--version)",
-        r"^quorate (run|torture|probe|compare|init) ((my-store|store|garage|serializable)\.toml|http/store)",
-    ];
-    Regex::new(&patterns.join("|")).expect("it is a pattern")
-});
+use crate::needs::needs_more;
 
 /// A transcript may give these options other values, or add them, so that its command is quick and repeatable.
 static SIZE: LazyLock<Regex> = LazyLock::new(|| {
@@ -52,7 +43,7 @@ impl Call {
     }
 
     pub(crate) fn needs_only_quorate(&self) -> bool {
-        self.command.starts_with("quorate ") && !NEEDS_MORE.is_match(&self.command)
+        self.command.starts_with("quorate ") && !needs_more(&self.command)
     }
 
     /// Whether it has the other command, perhaps after a `cd`, and perhaps at another size.

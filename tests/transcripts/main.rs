@@ -7,6 +7,8 @@
 #![cfg(unix)]
 
 mod documented;
+#[path = "../common/needs.rs"]
+mod needs;
 mod transcript;
 
 use std::fs;
