@@ -6,9 +6,8 @@ source "$(dirname "$0")/common.sh"
 
 # The tests of every commit, at their full size.
 export QUORATE_FULL=1 QUORATE_HISTORIES=${QUORATE_HISTORIES:-1}
-# Cargo's profile for the program and its tests.
-profile=${QUORATE_PROFILE:-long}
-quorate=target/${profile/#dev/debug}/quorate
+# The share of its tests that the current part runs, as K/N.
+shard=1/1
 
 # Each has workloads that are named after it; a test checks that against the program.
 mapfile -t systems < <(git -C workloads/systems ls-files '*.toml' | cut -d - -f 1 | sort -u)
@@ -41,7 +40,7 @@ install_systems() {
 # Builds the program and all tests into an archive, unless that exists for this commit, and unpacks it. Another machine
 # can use the archive if its clone has the same path.
 step_build() (
-    archive=$state/build/$commit-$profile.tar.zst
+    archive=$state/build/$commit.tar.zst
     exec 9> "$state/build.lock"
     flock 9
     step_nextest
@@ -49,7 +48,7 @@ step_build() (
     if [ ! -e "$archive" ]; then
         rm -rf "$state/build"
         mkdir "$state/build"
-        nextest archive "${all_tests[@]}" --cargo-profile "$profile" --archive-file "$archive"
+        nextest archive "${all_tests[@]}" --archive-file "$archive"
     fi
     nextest list --archive-file "$archive" --extract-to . --extract-overwrite > /dev/null
     mkdir -p target/tmp
@@ -58,7 +57,7 @@ step_build() (
 
 # Runs the tests that a filterset selects in a profile of nextest, and fails if there is none.
 run_tests() {
-    nextest run --profile "$1" --filterset "$2" --run-ignored all "${@:3}" \
+    nextest run --profile "$1" --filterset "$2" --run-ignored all --partition "hash:$shard" "${@:3}" \
         --binaries-metadata target/nextest/binaries-metadata.json --cargo-metadata target/nextest/cargo-metadata.json
 }
 
@@ -236,12 +235,15 @@ step_once() {
 
 # The commands of the manual. They run without a network, so Go gets the modules of the example first.
 step_manual() {
+    local tests
     retry go -C examples/own-store mod download
     conda_install garage garage
     step_installed
     install_systems cassandra etcd@3.5.23
     prepare_containers
-    run_connect tests/connect/test_manual.py --durations 10
+    tests=$(run_connect tests/connect/test_manual.py --collect-only | grep :: | split --number "r/$shard")
+    mapfile -t tests <<< "$tests"
+    run_connect "${tests[@]}" --durations 10
 }
 
 # The code for macOS, on Linux: the quick tests, and what tests/connect/test_portable.py tries.
@@ -253,6 +255,12 @@ step_portable() {
     export QUORATE_PORTABLE=1 CARGO_TARGET_DIR=$PWD/target/ci/portable
     QUORATE_FULL='' cargo test --test quick --test transcripts
     quorate=target/ci/portable/debug/quorate run_connect tests/connect/test_portable.py
+}
+
+# All crates for macOS. The features need its C compiler, which the part `macos` has.
+step_cross() {
+    use_target aarch64-apple-darwin
+    cargo check --locked --no-default-features --target aarch64-apple-darwin
 }
 
 # Zig has Apple's C library, but not its frameworks. This writes stubs with the symbols that our dependencies take from
@@ -345,7 +353,7 @@ step_questions() {
 
 step_checker() {
     step_build
-    run_tests night "package(=quorate-checker) & kind(test)${1:+ & binary($1)}"
+    run_tests night "package(=quorate-checker) & kind(test)${1:+ & test($1)}"
 }
 
 # Every store of src/cli/matrix under every guarantee.
@@ -402,11 +410,11 @@ step_suite() {
 # Prints the parts whose schedule matches a regular expression.
 parts() { awk -v schedule="(^|,)($1)(,|\$)" '!/^#/ && $2 ~ schedule { print $1 }' .ci/parts.txt; }
 
-# Prints the parts that a name stands for: `systems` is all of its kind, and `long:promises` is a part with a filter.
+# Prints the parts that a name stands for: `systems` is all of its kind, `long` all its shards, and `long:promises` a part
+# with a filter.
 parts_of() {
-    local kind
-    kind=$(grep -E "^${1%%:*}(:|$)" <<< "$known_parts") || return 1
-    if [[ $1 = *:* ]]; then echo "$1"; else echo "$kind"; fi
+    grep -E "^$1($|:|\.[0-9]+of[0-9]+$)" <<< "$known_parts" && return
+    [[ $1 = *:* ]] && grep -qE "^${1%%:*}($|[:.])" <<< "$known_parts" && echo "$1"
 }
 
 # Prints the last result of a part: `passed` or `failed`, its seconds, and its commit.
@@ -459,10 +467,12 @@ print_status() {
 
 # Runs a part, and records its result. A failure ends only this part.
 run_part() {
-    local part=$1 begun=$SECONDS name=${1%%:*} status outcome=passed
+    local part=$1 whole=$1 shard=$shard begun=$SECONDS status outcome=passed
+    if [[ $part =~ (.*)\.([0-9]+)of([0-9]+)$ ]]; then whole=${BASH_REMATCH[1]} shard=${BASH_REMATCH[2]}/${BASH_REMATCH[3]}; fi
+    local name=${whole%%:*}
     local call=("step_$name")
     declare -F "${call[0]}" > /dev/null || call=(step_suite "$name")
-    [ "$name" = "$part" ] || call+=("${part#*:}")
+    [ "$name" = "$whole" ] || call+=("${whole#*:}")
     printf '\n== %s\n' "$part"
     # In a condition, the shell would ignore failures inside the part.
     set +e

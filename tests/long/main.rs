@@ -1,4 +1,4 @@
-//! The main claims, which take minutes at their full size: `QUORATE_FULL=1 cargo test --profile long --test long`.
+//! The main claims, which take minutes at their full size: `QUORATE_FULL=1 cargo test --test long`.
 
 mod campaigns;
 mod databases;

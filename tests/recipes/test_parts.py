@@ -3,16 +3,18 @@
 import itertools
 import os
 import random
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 ROWS = [line.split() for line in (ROOT / ".ci/parts.txt").read_text().splitlines() if line and line[0] != "#"]
+WHOLE_PARTS = {re.sub(r"\.\d+of\d+$", "", row[0]) for row in ROWS}
 
 
 def arguments_of(*kinds):
-    return {row[0].split(":")[1] for row in ROWS if row[0].split(":")[0] in kinds}
+    return {part.split(":")[1] for part in WHOLE_PARTS if part.split(":")[0] in kinds}
 
 
 def rows_of(schedule):
@@ -22,6 +24,17 @@ def rows_of(schedule):
 def test_a_night_takes_at_most_six_hours():
     assert {schedule for row in ROWS for schedule in row[1].split(",")} == {"night", "release", "extended", "week"}
     assert sum(int(row[2]) for row in rows_of("night")) <= 6 * 3600
+
+
+def test_no_part_takes_over_twenty_minutes():
+    assert [row for row in ROWS if row[2:] and int(row[2]) > 20 * 60] == []
+
+
+def test_a_part_has_all_its_shards():
+    for row in ROWS:
+        if shard := re.fullmatch(r"(.*)\.\d+of(\d+)", row[0]):
+            names = [other[0] for other in ROWS if other[0].startswith(f"{shard[1]}.")]
+            assert names == [f"{shard[1]}.{k + 1}of{shard[2]}" for k in range(int(shard[2]))]
 
 
 def test_the_checks_of_a_release_take_at_most_three_hours():
@@ -45,7 +58,7 @@ def test_the_list_has_the_last_time_of_this_machine_or_else_that_of_the_table(tm
 def test_every_suite_system_and_version_has_a_part():
     # `cargo test` runs all of these two on every commit.
     suites = {path.parent.name for path in ROOT.glob("tests/*/main.rs")} - {"quick", "transcripts"}
-    assert suites <= {row[0].split(":")[0] for row in ROWS}
+    assert suites <= {part.split(":")[0] for part in WHOLE_PARTS}
     files = {path.stem.removeprefix("test_") for path in ROOT.glob("tests/connect/test_*.py")}
     assert arguments_of("connect", "containers") | {"manual", "portable"} == files
     systems = {path.name.split("-")[0] for path in ROOT.glob("workloads/systems/*.toml")}
