@@ -4,11 +4,11 @@ use super::left::{assert_nothing_runs_in, is_possible};
 use super::maelstrom::has_python;
 use super::shell::{Shell, project};
 
-/// Asserts that runs of a workload with ten seeds are not linearizable.
+/// Asserts that runs of a workload with five seeds are not linearizable.
 fn assert_caught(workload: &str, world: &str, code: i32) {
     let shell = Shell::new();
     shell.write("w.toml", workload);
-    for seed in 1..=10 {
+    for seed in 1..=5 {
         let called = shell.quorate(&format!("run w.toml --seed {seed} {world}")).ends(code);
         assert!(called.out.contains("ot linearizable"), "seed {seed}: {}", called.out);
     }

@@ -32,6 +32,8 @@ mod remote;
 mod retries;
 #[path = "../command_line/shell.rs"]
 mod shell;
+#[path = "../common/size.rs"]
+mod size;
 #[path = "../common/skip.rs"]
 mod skip;
 mod suites;

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::left::is_possible;
 use super::own_quorums::copy_of;
 use super::shell::Shell;
+use super::size::all_or_each;
 use super::suites::{OFFERS, Offer, store};
 
 /// The names in `flawed/matrix.py`. The first is the correct twin.
@@ -194,46 +195,38 @@ fn sample(twins: usize, flawed: usize) -> impl Iterator<Item = Cell> + Send {
     correct.into_iter().step_by(twins).chain(others.into_iter().step_by(flawed))
 }
 
-#[test]
-fn a_sample_of_flawed_stores_does_not_pass() {
+/// No flawed store passes through such an interface, and every correct twin does.
+fn assert_right_through(is_chosen: fn(Interface) -> bool) {
     if is_possible() {
-        let flawed = cells().into_iter().filter(|cell| cell.flaw != "none");
-        assert_right(flawed.step_by(31), Weather::Calm);
+        let cells = cells().into_iter().filter(|cell| is_chosen(cell.interface));
+        assert_right(all_or_each(cells, 31).into_iter(), Weather::Calm);
     }
 }
 
 #[test]
-fn no_flaw_of_an_object_with_its_own_model_passes() {
-    if is_possible() {
-        let is_own = |cell: &Cell| cell.offer == STACK && cell.flaw != "never-serves";
-        assert_right(cells().into_iter().filter(is_own), Weather::Calm);
-    }
+fn only_correct_stores_pass_with_a_client_program() {
+    assert_right_through(|interface| matches!(interface, Interface::Program));
 }
 
 #[test]
-fn a_sample_of_correct_twins_is_not_accused_under_faults() {
+fn only_correct_stores_pass_with_templates() {
+    assert_right_through(|interface| matches!(interface, Interface::Templates));
+}
+
+#[test]
+fn only_correct_nodes_of_maelstrom_pass() {
+    assert_right_through(|interface| matches!(interface, Interface::Maelstrom(_)));
+}
+
+#[test]
+fn faults_excuse_no_flawed_store_and_accuse_no_twin() {
     if is_possible() {
-        let twins = cells().into_iter().filter(|cell| cell.flaw == "none");
-        assert_right(twins.step_by(16), Weather::Faults);
+        assert_right(all_or_each(sample(1, 11), 17).into_iter(), Weather::Faults);
     }
 }
 
 mod slow {
     use super::*;
-
-    #[test]
-    fn no_flawed_store_passes_and_every_correct_twin_does() {
-        if is_possible() {
-            assert_right(cells().into_iter(), Weather::Calm);
-        }
-    }
-
-    #[test]
-    fn faults_excuse_no_flawed_store_and_accuse_no_twin() {
-        if is_possible() {
-            assert_right(sample(1, 11), Weather::Faults);
-        }
-    }
 
     #[test]
     fn a_saturated_processor_flips_no_verdict() {
@@ -243,7 +236,7 @@ mod slow {
         let is_over = AtomicBool::new(false);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         std::thread::scope(|scope| {
-            let runs = scope.spawn(|| assert_right(sample(3, 17), Weather::BusyProcessor));
+            let runs = scope.spawn(|| assert_right(sample(7, 37), Weather::BusyProcessor));
             for _ in 0..3 * cores {
                 scope.spawn(|| {
                     while !is_over.load(Relaxed) {

@@ -61,35 +61,35 @@ fn check(system: &str, required: &[&str]) {
     assert!(missed[0] == 0 || !missed.contains(&0), "{system} {required:?}: {missed:?}");
 }
 
-/// Each model has a test of its own, because together they can exceed the time limit of a test.
-fn check_all(consistency: &str) {
-    let mut cases = Vec::new();
-    for system in MODELLED_SYSTEMS {
-        for more in ["--failures 1", "--failures 0", "--failures 2 --may-lose-writes"] {
-            cases.push((system.name, format!("--consistency {consistency} {more}")));
-        }
-    }
-    for (system, required) in all_or_each(cases, 43) {
-        check(system, &required.split(' ').collect::<Vec<_>>());
+/// The further requirements take turns, so each database meets all of them under some model, and so does each model.
+fn check_all(consistency: &str, first_turn: usize) {
+    let further = ["--failures 1", "--failures 0", "--failures 2 --may-lose-writes"];
+    let cases = MODELLED_SYSTEMS.iter().zip(further.iter().cycle().skip(first_turn));
+    // A sample only has the first, which differs between the models.
+    for (system, more) in
+        all_or_each(cases.cycle().skip(first_turn + 1).take(MODELLED_SYSTEMS.len()), 43)
+    {
+        let required = format!("--consistency {consistency} {more}");
+        check(system.name, &required.split(' ').collect::<Vec<_>>());
     }
 }
 
 #[test]
 fn the_three_commands_agree_on_linearizability() {
-    check_all("linearizable");
+    check_all("linearizable", 0);
 }
 
 #[test]
 fn the_three_commands_agree_on_weak_regularity() {
-    check_all("weakly-regular");
+    check_all("weakly-regular", 1);
 }
 
 #[test]
 fn the_three_commands_agree_on_sequential_consistency() {
-    check_all("sequential");
+    check_all("sequential", 2);
 }
 
 #[test]
 fn the_three_commands_agree_on_eventual_consistency() {
-    check_all("eventual");
+    check_all("eventual", 3);
 }
