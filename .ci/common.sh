@@ -54,6 +54,8 @@ begin() {
     trap end EXIT
     rm -rf "$logs"
     mkdir -p "$logs" "$bin"
+    # The tests start thousands of Python programs, and the script of a version manager would take most of their time.
+    PATH=$(python3 -c 'import os, sys; print(os.path.dirname(sys.executable))'):$PATH
     export PATH=$PATH:$PWD/$bin PYTHONPYCACHEPREFIX=$PWD/target/ci/pycache
 }
 
