@@ -141,7 +141,8 @@ fn a_listed_status_is_a_rejection_for_every_object() {
         (LABEL, "", 1),
         (LABEL, "http.rejected = [409]", 1),
     ] {
-        let store = Store::new("word", &format!("{object}\n{listed}"), "ops = 1000\nkeys = 1");
+        // A label has only two values, so few of its rejected writes can be seen.
+        let store = Store::new("word", &format!("{object}\n{listed}"), "ops = 6000\nkeys = 1");
         store.quorate("writes-and-rejects", "run w.toml --seed 1", false).ends(code);
     }
 }

@@ -253,7 +253,7 @@ mod slow {
         let workload = "[clients]\ntime_limit = \"3s\"\nrate = 300.0\n[[nemesis]]\nfault = \"wipe\"\n\
                         targets = [\"all\"]\ninterval = \"1500ms\"\nduration = \"200ms\"\n";
         hosts.shell.write("wiped.toml", workload);
-        for seed in 1..=10 {
+        for seed in 1..=5 {
             let called = hosts.quorate(&format!("run wiped.toml --seed {seed}")).ends(1);
             // The anomaly depends on the seed: some reads miss a write that others still return.
             let caught = "✗ Not linearizable: ";

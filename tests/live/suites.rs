@@ -273,11 +273,11 @@ mod slow {
         with_flaw,
     };
 
+    /// The interfaces take turns, since the matrix has each object through both.
     #[test]
-    fn each_object_has_a_flaw_that_is_caught_and_a_twin_that_passes_both_ways() {
-        for offer in OFFERS.into_iter().filter(|_| is_possible()) {
-            assert_twins(offer, false);
-            assert_twins(offer, true);
+    fn each_object_has_a_flaw_that_is_caught_and_a_twin_that_passes() {
+        for (turn, offer) in OFFERS.into_iter().filter(|_| is_possible()).enumerate() {
+            assert_twins(offer, turn % 2 == 1);
         }
     }
 

@@ -214,10 +214,10 @@ fn distant_clients_count_as_much_as_close_ones() {
     }
 }
 
-mod slow {
+mod timed {
     use super::*;
 
-    /// Links of 5 ms and 30 ms distinguish the configurations, however busy the machine is.
+    /// Links of 5 ms and 30 ms distinguish the configurations.
     #[cfg(target_os = "linux")]
     #[test]
     #[ignore = "it depends on real time"]
