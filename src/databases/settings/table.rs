@@ -244,9 +244,13 @@ const OPTIONS: &[&str] = &["read", "write", "pr", "pw", "min-insync"];
 
 /// Compares names, ignoring case, quotes, and the difference between `-` and `_`.
 pub fn same(one: &str, other: &str) -> bool {
-    let plain = |letter: u8| if letter == b'_' { b'-' } else { letter.to_ascii_lowercase() };
-    let [one, other] = [one, other].map(|text| text.trim_matches('\'').bytes().map(plain));
-    one.eq(other)
+    plain_letters(one).eq(plain_letters(other))
+}
+
+/// The letters of a name without its quotes, in lower case, and with hyphens for underscores.
+fn plain_letters(name: &str) -> impl Iterator<Item = u8> {
+    let letters = name.trim_matches('\'').bytes();
+    letters.map(|letter| if letter == b'_' { b'-' } else { letter.to_ascii_lowercase() })
 }
 
 impl fmt::Display for Value {
