@@ -57,6 +57,18 @@ pub enum LiveError {
         /// The end of its log.
         log: String,
     },
+    /// The user's command that stops a node has failed. That is no fault of the node.
+    #[error("node {node} could not be stopped: `{command}` {problem}; {log}")]
+    StopCommand {
+        /// The node.
+        node: String,
+        /// The command.
+        command: String,
+        /// How the command ended.
+        problem: String,
+        /// Where its output is.
+        log: String,
+    },
     /// A node of a cluster that already runs does not accept connections.
     #[error(
         "node {node} cannot be reached at {at}: {error}; expected each node in the URL to be up"

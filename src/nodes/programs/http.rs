@@ -105,13 +105,20 @@ impl HttpNodes {
                 None => sleep(ASK_EVERY),
                 Some(status) if status.success() => return Ok(()),
                 Some(status) => {
-                    let what = format!("could not be stopped: `{command}` failed ({status})");
-                    return Err(self.programs.wrong(id, what));
+                    return Err(self.not_stopped(id, command, format!("failed ({status})")));
                 }
             }
         }
-        let what = format!("could not be stopped: `{command}` took longer than {STOP:?}");
-        Err(self.programs.wrong(id, what))
+        Err(self.not_stopped(id, command, format!("took longer than {STOP:?}")))
+    }
+
+    fn not_stopped(&self, id: NodeId, command: &str, problem: String) -> LiveError {
+        LiveError::StopCommand {
+            node: self.programs.name(id).to_owned(),
+            command: command.to_owned(),
+            problem,
+            log: format!("its output is in {}", self.programs.log(id).display()),
+        }
     }
 
     /// The first node for which the command `leader` succeeds in time.
