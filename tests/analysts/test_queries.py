@@ -72,5 +72,6 @@ def test_polars_finds_the_same_latencies(tables: Path) -> None:
 
 def test_staleness_matches_the_verdict(tables: Path) -> None:
     verdict = json.loads(next(tables.glob("stale/*/verdict.json")).read_text(encoding="utf-8"))
-    reads, stale = map(int, QUERIES[1][1].split())
-    assert (reads, stale) == (verdict["staleness"]["reads"], verdict["staleness"]["stale"])
+    reads, outdated = map(int, QUERIES[1][1].split())
+    staleness = verdict["staleness"]
+    assert (reads, outdated) == (staleness["reads"], staleness["stale"] + staleness["inversions"])
