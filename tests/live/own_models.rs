@@ -85,11 +85,17 @@ mod slow {
     use super::*;
 
     #[test]
-    fn a_violation_and_a_crash_that_need_two_faults_shrink() {
+    fn a_lost_write_after_two_faults_shrinks() {
         if is_possible() {
             let shell = assert_shrinks("loses", "after-crash");
             let line = "regress small.toml --quick";
             with_flaw(&shell, "starves", line, 2, &["but the one that showed the bug had"]);
+        }
+    }
+
+    #[test]
+    fn a_node_failure_after_two_faults_shrinks() {
+        if is_possible() {
             assert_shrinks("dies", "node-failure");
         }
     }
