@@ -490,7 +490,8 @@ usage() {
 
 state=$(realpath --canonicalize-missing "${QUORATE_NIGHTLY:-target/ci/nightly}")
 results=$state/results
-commit=$(git rev-parse --short HEAD)
+# The length of `--short` differs between clones, which would then not share results or builds.
+commit=$(git rev-parse HEAD | cut -c 1-8)
 all_parts=$(parts "${schedule:?}")
 known_parts=$(parts "${schedules:?}")
 keeps_earlier=false
