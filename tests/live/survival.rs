@@ -169,7 +169,7 @@ mod slow {
         let program = env!("CARGO_BIN_EXE_quorate");
         // The history is checked inside the namespace, since the small disk disappears with it.
         let script = format!(
-            "mount -t tmpfs -o size=24m none store && {program} run {workload} {LONG} 1; code=$?; \
+            "mount -t tmpfs -o size=4m none store && {program} run {workload} {LONG} 1; code=$?; \
              {program} check store/*/history.jsonl >&2; ls store/*/ >&2; exit $code"
         );
         let mut command = Command::new("unshare");

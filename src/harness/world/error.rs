@@ -57,6 +57,16 @@ pub enum LiveError {
         /// The end of its log.
         log: String,
     },
+    /// A node has exited while the disk of this machine was full. That is no fault of the node.
+    #[error("node {node} has exited, and the disk with {} is full", log.display())]
+    DiskFull {
+        /// The node.
+        node: String,
+        /// Its log.
+        log: PathBuf,
+        /// Of the kind [`io::ErrorKind::StorageFull`].
+        source: io::Error,
+    },
     /// The user's command that stops a node has failed. That is no fault of the node.
     #[error("node {node} could not be stopped: `{command}` {problem}; {log}")]
     StopCommand {

@@ -184,6 +184,10 @@ impl Process {
         }
     }
 
+    pub fn log(&self) -> &Path {
+        &self.log
+    }
+
     /// The last lines of its log, each after a line break; empty if there are none.
     pub fn last_lines(&self) -> String {
         self.mask.text(&last_lines(&self.log).unwrap_or_default())
