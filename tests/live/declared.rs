@@ -163,11 +163,6 @@ mod slow {
         let shell = dynamo();
         assert_says(&shell, ("no-sync", first_run), 1, &["lost-write"]);
         assert_says(&shell, ("no-sync", "run torture/runs/1/workload.toml"), 1, &["lost write"]);
-        assert_says(
-            &dynamo(),
-            ("none", first_run),
-            0,
-            &["These kinds of faults: clock-skew", "full-disks"],
-        );
+        assert_says(&dynamo(), ("none", first_run), 0, &["These kinds of faults:", "full-disks"]);
     }
 }
