@@ -218,11 +218,20 @@ fn only_correct_nodes_of_maelstrom_pass() {
     assert_right_through(|interface| matches!(interface, Interface::Maelstrom(_)));
 }
 
-#[test]
-fn faults_excuse_no_flawed_store_and_accuse_no_twin() {
+fn assert_right_under_faults(is_chosen: fn(&Cell) -> bool) {
     if is_possible() {
-        assert_right(all_or_each(sample(1, 11), 17).into_iter(), Weather::Faults);
+        assert_right(all_or_each(sample(1, 11).filter(is_chosen), 17).into_iter(), Weather::Faults);
     }
+}
+
+#[test]
+fn faults_excuse_no_flawed_store() {
+    assert_right_under_faults(|cell| cell.flaw != "none");
+}
+
+#[test]
+fn faults_accuse_no_twin() {
+    assert_right_under_faults(|cell| cell.flaw == "none");
 }
 
 mod slow {

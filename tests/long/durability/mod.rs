@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 use register::{Register, Versions};
 
 use crate::program::quorate;
-use crate::size::all_or_each;
+use crate::size::{all_or_each, full_or};
 
 /// Settings and faults, as options and as a model.
 struct Case {
@@ -116,7 +116,8 @@ fn explain_calls_nothing_durable_that_can_lose_a_write() {
 fn a_run_guarantees_what_explain_does_and_nothing_that_can_lose_a_write() {
     let mut model = Model::default();
     let cases = cases().into_iter().filter(|case| case.register.n > 1 && !case.register.has_wipes);
-    for Case { options, register } in all_or_each(cases, 97) {
+    // Both commands ask one rule, which the test above tries in full. A prime step meets each setting and each fault.
+    for Case { options, register } in cases.step_by(full_or(5, 97)) {
         let (_, result) =
             quorate(&format!("run {options} --ops 1 --keys 1 --clients 2 --seed 1"), &[]);
         let is_guaranteed = match result["durability"]["promise"].as_str() {
