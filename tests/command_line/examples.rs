@@ -166,6 +166,8 @@ mod slow {
                     _ => failures.push(format!("{example} ends with {code:?}: {errors}")),
                 }
                 count += 1;
+                // An example of `init` would otherwise choose the cluster of later ones.
+                let _ = fs::remove_file(shell.path("quorate.toml"));
             }
         }
         assert!(failures.is_empty(), "{}", failures.concat());
