@@ -348,7 +348,8 @@ step_units() {
 # Many more of the questions that `cargo test` puts to every command.
 step_questions() {
     step_build
-    QUORATE_QUESTIONS=50 run_tests night 'binary(=quick) & test(one_question::)'
+    QUORATE_QUESTIONS=50 run_tests night \
+        'binary(=quick) & test(one_question::) | binary(=command_line) & test(/^(choices|sweep)::/)'
 }
 
 step_checker() {

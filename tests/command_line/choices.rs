@@ -8,7 +8,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use serde_json::Value;
 
-use super::Shell;
+use super::{Shell, questions};
 use crate::size::{all_or_each, full_or};
 
 const REQUIREMENTS: [&str; 6] = [
@@ -73,7 +73,7 @@ fn beats(other: &Value, best: &Value, replicas: u16) -> bool {
 #[test]
 fn no_answer_is_beaten_and_both_commands_agree_whatever_the_seed() {
     let (shell, mut rng) = (Shell::new(), ChaCha8Rng::seed_from_u64(121));
-    let count = full_or(200, 3);
+    let count = questions(full_or(12, 3), 200);
     let (mut asked, mut recommended, mut ties, mut faults) = (0, 0, 0, Vec::new());
     while asked < count {
         let system = MODELLED_SYSTEMS.choose(&mut rng).unwrap().name;

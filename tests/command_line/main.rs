@@ -125,6 +125,12 @@ mod worse_nights;
 
 use shell::{Called, Shell, project};
 
+/// A number of questions, which `QUORATE_QUESTIONS` multiplies up to a limit.
+fn questions(usual: usize, most: usize) -> usize {
+    let times = std::env::var("QUORATE_QUESTIONS").map_or(1, |times| times.parse().unwrap());
+    (usual * times).min(most)
+}
+
 fn main() -> std::process::ExitCode {
     skip::run_tests(true)
 }

@@ -7,7 +7,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::Shell;
+use super::{Shell, questions};
 use crate::size::{all_or_each, full_or};
 
 /// Each with its number of replicas.
@@ -85,7 +85,7 @@ fn a_cluster_with_data_centres_is_shrunk() {
 fn no_database_shape_or_command_ends_in_an_internal_error() {
     let seed = env::var("QUORATE_SWEEP_SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let shapes = full_or(SHAPES.len(), 1);
+    let shapes = questions(full_or(2, 1), SHAPES.len());
     let mut failures = Vec::new();
     let mut shrunk = 0;
     // The first is Cassandra, whose answers take longest.
