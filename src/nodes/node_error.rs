@@ -19,8 +19,11 @@ pub(super) fn with_log(node: &str, problem: String, process: Option<&Process>) -
 pub(super) fn ended(node: &str, how: &str, process: &Process) -> LiveError {
     // A fault only fills a disk of the node's own, and never the one with the logs.
     if is_on_full_disk(process.log()) {
-        let (node, log) = (node.to_owned(), process.log().to_owned());
-        return LiveError::DiskFull { node, log, source: ErrorKind::StorageFull.into() };
+        return LiveError::DiskFull {
+            node: node.to_owned(),
+            log: process.log().to_owned(),
+            source: ErrorKind::StorageFull.into(),
+        };
     }
     if let Some(held) = process.memory_at_stop() {
         // As a crash, it has the same identifier in every night, whatever its size was.
